@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 use mesoscloud_common::cloud::names::{APPLIED_HASH_ANNOTATION, DEFAULT_CLUSTER_DOMAIN};
 use mesoscloud_crds::MesosCloud;
@@ -14,7 +13,7 @@ use super::schema;
 use crate::external::estate::Estate;
 use crate::plan::{Settings, Step, external, plan};
 use crate::state::action::{Action, Desired};
-use crate::state::host_ports::{Record, assign, key, uses_ports};
+use crate::state::host_ports::{Record, assign};
 use crate::state::validate::validate;
 use crate::state::world::World;
 
@@ -50,8 +49,6 @@ pub fn render(options: &Render) -> Result<String, String> {
     let invalid = |error| format!("invalid file {file}: {error}");
     let mut yaml = String::new();
     let mut found = false;
-    // As in a cluster that has no other clouds.
-    let mut ports = Record::new();
     for document in serde_yaml_ng::Deserializer::from_str(&text) {
         let value = serde_yaml_ng::Value::deserialize(document).map_err(invalid)?;
         if value.get("kind").and_then(|kind| kind.as_str()) != Some("MesosCloud") {
@@ -63,7 +60,7 @@ pub fn render(options: &Render) -> Result<String, String> {
         let ObjectMeta { namespace, uid, .. } = &mut cloud.metadata;
         namespace.get_or_insert_with(|| "default".to_owned());
         uid.get_or_insert_with(|| "00000000-0000-0000-0000-000000000000".to_owned());
-        render_one(&cloud, options, &mut ports, &mut yaml)?;
+        render_one(&cloud, options, &mut yaml)?;
     }
     if found {
         Ok(yaml)
@@ -72,12 +69,7 @@ pub fn render(options: &Render) -> Result<String, String> {
     }
 }
 
-fn render_one(
-    cloud: &MesosCloud,
-    options: &Render,
-    ports: &mut Record,
-    yaml: &mut String,
-) -> Result<(), String> {
+fn render_one(cloud: &MesosCloud, options: &Render, yaml: &mut String) -> Result<(), String> {
     let mut reasons = schema::violations(cloud);
     if let Err(broken) = cloud.validate_cel() {
         reasons.extend(broken.iter().map(ToString::to_string));
@@ -89,16 +81,14 @@ fn render_one(
     if cloud.metadata.name.is_none() {
         return Err("the MesosCloud lacks metadata.name".to_owned());
     }
-    let mut world = World::of_new_cloud();
-    if uses_ports(cloud) {
-        let mut own = Vec::new();
-        (world.host_ports, world.port_conflict) = assign(cloud, &mut own, ports);
-        ports.insert(
-            key(&cloud.namespace().unwrap_or_default(), &cloud.name_any()),
-            own,
-        );
-    }
-    let valid = validate(cloud, &options.cluster_domain, &world);
+    // As for the first cloud of a cluster.
+    let (host_ports, port_conflict) = assign(cloud, &mut Vec::new(), &Record::new());
+    let first = World {
+        host_ports,
+        port_conflict,
+        ..World::default()
+    };
+    let valid = validate(cloud, &options.cluster_domain, &first);
     if !valid.findings.is_empty() {
         let messages = valid.findings.into_iter().map(|finding| finding.message);
         let mut messages: Vec<_> = messages.collect();
@@ -118,6 +108,7 @@ fn render_one(
         Some(external) => external::plan(cloud, external, Some(&Estate::default()), world, &settings),
         None => plan(cloud, world, &settings, &mut None),
     };
+    let mut world = World::of_new_cloud();
     let mut actions = match plan(&world) {
         Step::Change { actions, .. } => actions,
         other => return Err(format!("this requires a cluster: {other:?}")),
@@ -200,24 +191,6 @@ mod tests {
         for (kind, expected) in [("StatefulSet", 3), ("Deployment", 3), ("DaemonSet", 2)] {
             assert_eq!(kinds.iter().filter(|k| *k == kind).count(), expected, "{kind}");
         }
-    }
-
-    #[test]
-    fn each_cloud_of_a_file_has_ports_of_its_own() {
-        let cloud = |name: &str| {
-            format!(
-                "{{apiVersion: mesoscloud.io/v1alpha1, kind: MesosCloud, metadata: {{name: {name}}}, spec: {{}}}}"
-            )
-        };
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(file.path(), ["blue", "red"].map(cloud).join("\n---\n")).unwrap();
-        let yaml = render(&options(file.path().into())).unwrap();
-        let ports = yaml
-            .lines()
-            .filter_map(|line| line.trim().strip_prefix("mesoscloud.io/host-ports: "));
-        let mut ports: Vec<_> = ports.collect();
-        ports.dedup();
-        assert_eq!(ports, ["5051 29000-29999", "5071 28000-28999"]);
     }
 
     /// Mesos and Marathon answer HTTP requests one after another, and some take seconds.

@@ -13,11 +13,12 @@ use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::names::{COMPONENT_LABEL, INSTANCE_LABEL, MANAGER, SELECTOR};
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_crds::spec::Engine;
 use serde_json::{Map, Value, json};
 
 use super::context::{Context, StoredPorts};
 use crate::plan::slaves::live_ports::{are_settled, shown};
-use crate::state::host_ports::{HostPorts, Record, assign, is_taken, key, uses_ports};
+use crate::state::host_ports::{HostPorts, Record, assign, is_taken, key};
 use crate::state::world::Objects;
 
 /// Name of the ConfigMap.
@@ -70,6 +71,10 @@ pub async fn host_ports(
     }
     *known = Some(stored);
     Ok(assigned)
+}
+
+fn uses_ports(cloud: &MesosCloud) -> bool {
+    cloud.spec.slaves.engine == Engine::Node && cloud.spec.external.is_none()
 }
 
 /// The ConfigMap is in the operator's namespace, or in the only one whose clouds it manages: it may write there.

@@ -11,7 +11,7 @@ use kube::ResourceExt as _;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::reason;
-use mesoscloud_crds::spec::{Engine, PortRange, Slaves};
+use mesoscloud_crds::spec::{PortRange, Slaves};
 use mesoscloud_crds::{MesosCloud, MesosCloudSpec};
 use serde::{Deserialize, Serialize};
 
@@ -123,11 +123,6 @@ impl Given {
         let mut labels = self.nodes.iter();
         !labels.any(|(label, value)| other.nodes.get(label).is_some_and(|theirs| theirs != value))
     }
-}
-
-/// Whether a cloud has slaves in the nodes' network.
-pub fn uses_ports(cloud: &MesosCloud) -> bool {
-    cloud.spec.slaves.engine == Engine::Node && cloud.spec.external.is_none()
 }
 
 /// Gives a cloud its ports: those that the spec names, or else the present ones, or else the first free ones. `own`: what it has, which is

@@ -2399,10 +2399,10 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   annotations:
-    mesoscloud.io/cause-hash: 9525513f30
-    mesoscloud.io/host-ports: 5051 29000-29999
+    mesoscloud.io/cause-hash: b07c716281
+    mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: d1dda11ae9
+    mesoscloud.io/template-hash: 6ca04bb4cc
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2446,7 +2446,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29000-29499]
+          value: cpus:1;mem:1024;disk:4096;ports:[31000-31500]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0
         - name: MESOS_CONTAINERIZERS
@@ -2559,7 +2559,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29000-29499]
+          value: cpus:1;mem:1024;disk:4096;ports:[31000-31500]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0
         - name: MESOS_CONTAINERIZERS
@@ -2674,10 +2674,10 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   annotations:
-    mesoscloud.io/cause-hash: 9525513f30
-    mesoscloud.io/host-ports: 5051 29000-29999
+    mesoscloud.io/cause-hash: b07c716281
+    mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: d4698d215b
+    mesoscloud.io/template-hash: ab3823ce8f
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2721,7 +2721,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29500-29999]
+          value: cpus:1;mem:1024;disk:4096;ports:[31501-32000]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-1
         - name: MESOS_CONTAINERIZERS
@@ -2834,7 +2834,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29500-29999]
+          value: cpus:1;mem:1024;disk:4096;ports:[31501-32000]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-1
         - name: MESOS_CONTAINERIZERS

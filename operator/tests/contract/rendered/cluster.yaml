@@ -2404,10 +2404,10 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   annotations:
-    mesoscloud.io/cause-hash: 5fe1e6f2a7
-    mesoscloud.io/host-ports: 5051 29000-29999
+    mesoscloud.io/cause-hash: 7be67ceb1f
+    mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 7426c1bb02
+    mesoscloud.io/template-hash: 80d980f474
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2451,7 +2451,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29000-29499]
+          value: cpus:1;mem:1024;disk:4096;ports:[31000-31500]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0
         - name: MESOS_CONTAINERIZERS
@@ -2564,7 +2564,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29000-29499]
+          value: cpus:1;mem:1024;disk:4096;ports:[31000-31500]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0
         - name: MESOS_CONTAINERIZERS
@@ -2679,10 +2679,10 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   annotations:
-    mesoscloud.io/cause-hash: 5fe1e6f2a7
-    mesoscloud.io/host-ports: 5051 29000-29999
+    mesoscloud.io/cause-hash: 7be67ceb1f
+    mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 4df0bcc1f3
+    mesoscloud.io/template-hash: 1bde9c850b
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2726,7 +2726,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29500-29999]
+          value: cpus:1;mem:1024;disk:4096;ports:[31501-32000]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-1
         - name: MESOS_CONTAINERIZERS
@@ -2839,7 +2839,7 @@ spec:
         - name: MESOS_MASTER
           value: zk://cloud-zk-0.mesoscloud.svc.cluster.local:2181,cloud-zk-1.mesoscloud.svc.cluster.local:2181,cloud-zk-2.mesoscloud.svc.cluster.local:2181/mesos/my_mesos
         - name: MESOS_RESOURCES
-          value: cpus:1;mem:1024;disk:4096;ports:[29500-29999]
+          value: cpus:1;mem:1024;disk:4096;ports:[31501-32000]
         - name: MESOS_WORK_DIR
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-1
         - name: MESOS_CONTAINERIZERS
