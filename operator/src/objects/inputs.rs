@@ -125,9 +125,9 @@ fn pods<'a>(
 #[derive(Clone, Debug, Default)]
 pub struct Resources {
     all: Vec<Desired>,
-    /// Names of ConfigMaps that stay as they are if they exist, because the pods that read them are held back, or because they cannot be
+    /// Names of ConfigMaps that are held back if they exist, because the pods that read them are, or because they cannot be
     /// built yet.
-    pub unchanged_config_maps: BTreeSet<String>,
+    pub held_back_config_maps: BTreeSet<String>,
 }
 
 impl Resources {

@@ -7,11 +7,12 @@ use mesoscloud_common::cloud::names::{MARATHON_LIBPROCESS_PORT, MARATHON_PORT};
 use serde_json::{Value, json};
 
 use super::inputs::{Inputs, Resources};
+use super::java;
 use super::network::{self, admit, port};
-use super::pod::probe::{PROMPT, START, fails_if_exists, fails_if_exists_without_shell, http, tcp};
-use super::pod::{self, field};
+use super::pod::{self, PROMPT, field, http, tcp};
 use super::stateful_set::add_members;
 use super::update::OPERATOR_IMAGE;
+use super::verdict::{fails_if_exists, fails_if_exists_without_shell};
 
 const COMPONENT: Component = Component::Marathon;
 /// What a Marathon shares with its guard. It is in memory, because one of the errors is a full disk.
@@ -77,7 +78,7 @@ fn template(inputs: &Inputs<'_>) -> PodTemplateSpec {
                 {"name": "MARATHON_MASTER", "value": cloud.zk_url(&cloud.spec.masters.zk_path)},
                 {"name": "MARATHON_ZK", "value": cloud.zk_url(&spec.zk_path)},
                 {"name": TASK_USER, "value": spec.task_user},
-                of_original(json!({"name": "JAVA_OPTS", "value": pod::java_options(&spec.resources, 512)})),
+                of_original(json!({"name": "JAVA_OPTS", "value": java::options(&spec.resources, 512)})),
             ],
             "ports": [
                 {"name": "http", "containerPort": MARATHON_PORT},
@@ -89,7 +90,7 @@ fn template(inputs: &Inputs<'_>) -> PodTemplateSpec {
                 {"name": "run", "mountPath": RUN_DIR, "readOnly": true},
             ],
             "readinessProbe": http("/ping", MARATHON_PORT, PROMPT),
-            "startupProbe": tcp(MARATHON_PORT, START),
+            "startupProbe": tcp(MARATHON_PORT, java::START),
             // Not /ping: every Marathon answers that with 503 while none leads, and all would be killed.
             "livenessProbe": if is_own { fails_if_exists_without_shell(FAILING) } else { fails_if_exists(FAILING) },
         }],

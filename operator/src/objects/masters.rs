@@ -1,4 +1,5 @@
-//! What the cluster has for the Mesos masters. [`super::pod`] completes their pods as it does all others.
+//! What the cluster has for the Mesos masters. [`super::pod`] completes their pods as it does all others, and
+//! [`super::stateful_set`] gives them their disks.
 
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
@@ -9,8 +10,7 @@ use serde_json::json;
 
 use super::inputs::{Inputs, Resources};
 use super::network::{self, admit, port};
-use super::pod::probe::{PATIENT, PROMPT, http, tcp};
-use super::pod::{self, field};
+use super::pod::{self, PATIENT, PROMPT, field, http, tcp};
 use super::stateful_set::add_members;
 use super::zookeeper::zoo_cfg::longest_session;
 

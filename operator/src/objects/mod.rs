@@ -2,6 +2,7 @@
 
 pub(crate) mod external;
 pub(crate) mod inputs;
+mod java;
 pub(crate) mod literal;
 pub(crate) mod marathon;
 pub(crate) mod masters;
@@ -11,6 +12,7 @@ pub mod proxies;
 pub(crate) mod slaves;
 pub(crate) mod stateful_set;
 pub(crate) mod update;
+mod verdict;
 pub(crate) mod zookeeper;
 
 use self::inputs::{Inputs, Resources};

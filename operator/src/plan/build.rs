@@ -1,6 +1,7 @@
 //! Builds every object that the cluster should have for a cloud, and finds out what has to change to get there.
 
 use k8s_openapi::api::apps::v1::{DaemonSet, StatefulSet};
+use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_crds::status::Leaders;
@@ -12,12 +13,12 @@ use super::slaves;
 use super::step::Settings;
 use crate::objects::inputs::{Inputs, Resources, live_pods};
 use crate::objects::update::Updates;
-use crate::objects::{self, network, pod};
+use crate::objects::{self, network};
 use crate::state::action::Action;
 use crate::state::addresses::known_addresses;
 use crate::state::leaders::Leading;
 use crate::state::validate::ValidatedCloud;
-use crate::state::world::World;
+use crate::state::world::{Objects, World};
 use crate::status::Report;
 use crate::status::revision::{Revision, revision};
 
@@ -28,8 +29,8 @@ pub struct Built {
     pub(super) resources: Resources,
     /// What has to be applied and deleted now. It is tried once in a pass.
     pub(super) changes: Vec<Action>,
-    /// Whether members and slaves wait for ZooKeeper's Services.
-    pub(super) waits_for_services: bool,
+    /// Whether members and slaves are held back until ZooKeeper's Services exist.
+    pub(super) is_first_half: bool,
     /// What is changing, and what waits for something else.
     pub(super) under_way: Vec<Finding>,
     /// As in the proxies' configuration.
@@ -76,10 +77,10 @@ pub fn build(
         slaves::rollout::hold_back(world, object, cloud, &resources, order.before_slaves);
     held_back.extend(resizing.held_back.iter().cloned());
     held_back.extend(order.proxies.keys().cloned());
-    let waits_for_services = !pod::hosts::are_known(cloud, live);
-    if waits_for_services {
-        let waiting = resources.of::<StatefulSet>().chain(resources.of::<DaemonSet>());
-        held_back.extend(waiting.map(|workload| workload.name.clone()));
+    let is_first_half = !has_zookeeper_services(cloud, live);
+    if is_first_half {
+        let workloads = resources.of::<StatefulSet>().chain(resources.of::<DaemonSet>());
+        held_back.extend(workloads.map(|workload| workload.name.clone()));
     }
     Built {
         changes: match world.answers.changed {
@@ -88,16 +89,26 @@ pub fn build(
         },
         under_way: order.proxies.into_values().chain(slaves).collect(),
         leaders,
-        waits_for_services,
+        is_first_half,
         revision: revision(object, &resources, updates),
         resources,
     }
 }
 
+/// Whether ZooKeeper's Services exist, and so have addresses. Until then members and slaves are held back: their pods would be replaced
+/// soon after, because they do not know all addresses.
+fn has_zookeeper_services(cloud: &ValidatedCloud, live: &Objects) -> bool {
+    let is_live = |name: String| {
+        live.services
+            .iter()
+            .any(|service| service.metadata.name.as_ref() == Some(&name))
+    };
+    (0..cloud.size(Component::ZooKeeper).members).all(|n| is_live(cloud.id.member(Component::ZooKeeper, n)))
+}
+
 #[cfg(test)]
 mod tests {
     use kube::api::DynamicObject;
-    use mesoscloud_common::cloud::component::Component;
     use serde_json::{Value, json};
 
     use super::*;

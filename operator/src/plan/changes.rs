@@ -22,8 +22,8 @@ pub fn changes(
     held_back: &BTreeSet<String>,
 ) -> Vec<Action> {
     let none = &BTreeSet::new();
-    let mut unchanged = built.unchanged_config_maps.clone();
-    unchanged.retain(|name| live.config_maps.iter().any(|live| live.name_any() == *name));
+    let mut config_maps = built.held_back_config_maps.clone();
+    config_maps.retain(|name| live.config_maps.iter().any(|live| live.name_any() == *name));
     let all = Comparison { cloud, built, live };
     let kinds = [
         // First, so that no pod runs without its NetworkPolicy.
@@ -31,7 +31,7 @@ pub fn changes(
         all.of(&live.service_accounts, none),
         all.of(&live.roles, none),
         all.of(&live.role_bindings, none),
-        all.of(&live.config_maps, &unchanged),
+        all.of(&live.config_maps, &config_maps),
         all.of(&live.services, none),
         all.of(&live.stateful_sets, held_back),
         all.of(&live.deployments, held_back),
@@ -50,16 +50,16 @@ struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
-    /// What has to be applied and what deleted of one kind, apart from the `unchanged` objects.
+    /// What has to be applied and what deleted of one kind, apart from the objects that are `held_back`.
     fn of<K: Resource<DynamicType = ()> + Serialize>(
         &self,
         live: &[Arc<K>],
-        unchanged: &BTreeSet<String>,
+        held_back: &BTreeSet<String>,
     ) -> (Vec<Action>, Vec<Action>) {
         let built = self.built.of::<K>();
-        let applied = built.filter(|object| !unchanged.contains(&object.name));
+        let applied = built.filter(|object| !held_back.contains(&object.name));
         let deleted = left_over(self.cloud, self.built, live);
-        let deleted = deleted.filter(|object| !unchanged.contains(&object.name_any()));
+        let deleted = deleted.filter(|object| !held_back.contains(&object.name_any()));
         let delete = |object| Action::Delete(Reference::to(object));
         (
             applied.filter_map(|object| self.apply(object, live)).collect(),

@@ -4,7 +4,7 @@
 //! - A **member** is one ZooKeeper server, master or Marathon. Its pod belongs to the **set** of its component, a StatefulSet.
 //! - **Live** objects are those in the cluster, **built** ones are those that it should have.
 //! - A component is **refused** if its part of the spec cannot work. Its pods stay as they are.
-//! - What is **held back** changes later, after something that it depends on.
+//! - What is **held back** changes later: after something that it depends on, after an approval, or after a pause.
 //! - What is **under way** is a change that is not complete. That and everything that is wrong is a
 //!   [`Finding`](mesoscloud_common::cloud::finding::Finding), which the status reports.
 
@@ -81,21 +81,21 @@ fn next_step(
     // Objects are changed before pods are replaced, because the new pods are created from them.
     let changes = changes(&mut cloud, world, built, resizing.disks)?;
     if is_paused {
-        let (now, waiting): (Vec<_>, Vec<_>) = changes.into_iter().partition(retention::is_for_deletion);
+        let (now, held_back): (Vec<_>, Vec<_>) = changes.into_iter().partition(retention::is_for_deletion);
         if !now.is_empty() {
             world.require_current_members()?;
         }
         let report = built.report(object, &cloud, world);
         return Ok(Step::Finish {
             replacements: now,
-            report: Box::new(report.paused(&waiting)),
+            report: Box::new(report.paused(&held_back)),
         });
     }
     if !changes.is_empty() {
         world.require_current_members()?;
         return Ok(Step::Change {
             actions: changes,
-            is_first_half: built.waits_for_services,
+            is_first_half: built.is_first_half,
         });
     }
 

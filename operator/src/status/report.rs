@@ -33,8 +33,8 @@ pub struct Report {
     pub(super) endpoints: Vec<Endpoint>,
     pub(super) revision: Revision,
     pub(super) troubled: Troubled,
-    /// The changes that wait, if the cloud is paused.
-    pub(super) waiting: Option<Vec<String>>,
+    /// The changes that are held back, if the cloud is paused.
+    pub(super) held_back: Option<Vec<String>>,
 }
 
 impl Report {
@@ -103,10 +103,10 @@ impl Report {
         self
     }
 
-    /// The same report for a paused cloud, in which these actions wait.
+    /// The same report for a paused cloud, in which these actions are held back.
     #[must_use]
     pub fn paused(mut self, actions: &[Action]) -> Self {
-        self.waiting = Some(actions.iter().map(ToString::to_string).collect());
+        self.held_back = Some(actions.iter().map(ToString::to_string).collect());
         self.findings.retain(|finding| !finding.is_under_way());
         self
     }
@@ -145,16 +145,16 @@ impl Report {
         let mut drafts = assess(&self.counts, &self.findings, &self.leaders, was_ready(&previous));
         let is_ready = drafts.iter().any(|draft| draft.type_ == READY && draft.holds);
         drafts.push(self.revision.update_available(is_ready));
-        if let Some(waiting) = &self.waiting {
-            let message = match &waiting[..] {
+        if let Some(held_back) = &self.held_back {
+            let message = match &held_back[..] {
                 [] => format!("paused by the annotation {PAUSED_ANNOTATION}; there are no pending changes"),
                 [first, ..] => format!(
                     "paused by the annotation {PAUSED_ANNOTATION}; pending changes: {}, the first: {first}",
-                    waiting.len()
+                    held_back.len()
                 ),
             };
             // While changes wait, the cloud does not match its spec.
-            let says_paused = |type_| type_ == RECONCILING || type_ == READY && !waiting.is_empty();
+            let says_paused = |type_| type_ == RECONCILING || type_ == READY && !held_back.is_empty();
             for draft in drafts.iter_mut().filter(|draft| says_paused(draft.type_)) {
                 (draft.holds, draft.reason) = (false, reason::PAUSED);
                 draft.message.clone_from(&message);

@@ -22,8 +22,8 @@ pub struct Revision {
     pub turn: Option<Turn>,
     /// Image of the running operator.
     image: String,
-    /// What waits for an update to be approved, and how to approve it: members and proxies, and slaves.
-    waiting: [Option<String>; 2],
+    /// What is held back until an update is approved, and how to approve it: members and proxies, and slaves.
+    held_back: [Option<String>; 2],
 }
 
 impl Revision {
@@ -35,7 +35,7 @@ impl Revision {
             Some(Turn::Next) => is_ready,
             _ => false,
         };
-        let [members, slaves] = self.waiting.clone();
+        let [members, slaves] = self.held_back.clone();
         let updating = is_updating.then(|| {
             let image = &self.image;
             format!("members and proxies are updated to {image}, one after another")
@@ -82,13 +82,13 @@ pub fn revision(cloud: &MesosCloud, built: &Resources, updates: Updates<'_>) -> 
                 .to_owned()
         }
     };
-    let waiting_members = members.as_ref().map(|by| {
+    let about_members = members.as_ref().map(|by| {
         format!(
             "members and proxies were created by {by}, but the operator is now {image}. {when}: {}",
             command(UPDATE_ANNOTATION)
         )
     });
-    let waiting_slaves = slaves.as_ref().map(|by| {
+    let about_slaves = slaves.as_ref().map(|by| {
         format!(
             "slaves were created by {by}, but the operator is now {image}. To update them, which ends their tasks: {}",
             command(UPDATE_SLAVES_ANNOTATION)
@@ -101,7 +101,7 @@ pub fn revision(cloud: &MesosCloud, built: &Resources, updates: Updates<'_>) -> 
         }),
         turn: updates.turn.cloned(),
         image: image.to_owned(),
-        waiting: [waiting_members, waiting_slaves],
+        held_back: [about_members, about_slaves],
     }
 }
 

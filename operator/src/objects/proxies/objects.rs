@@ -77,7 +77,7 @@ impl Proxy {
                 "metadata": metadata,
                 "data": {CFG_KEY: config.cfg, STATE_KEY: message::write(&config.state)},
             }))),
-            None => drop(resources.unchanged_config_maps.insert(name)),
+            None => drop(resources.held_back_config_maps.insert(name)),
         }
         resources.add(&self.service(inputs, &metadata));
         resources.add(&self.deployment(inputs, metadata));

@@ -6,8 +6,7 @@ use mesoscloud_sidecars::haproxy::{self, ADMIN_PORT, CERTIFICATE_VARIABLE, Kind,
 use serde_json::{Value, json};
 
 use crate::objects::inputs::Inputs;
-use crate::objects::pod;
-use crate::objects::pod::probe::{PATIENT, PROMPT, Pace, http};
+use crate::objects::pod::{self, PATIENT, PROMPT, Pace, http};
 use crate::objects::update::OPERATOR_IMAGE;
 
 /// Port of the agent's health endpoints and metrics.

@@ -6,12 +6,18 @@ use mesoscloud_crds::spec::{Engine, Slaves};
 use serde_json::{Value, json};
 
 use super::{PROGRAM, RUN_DIR, WORK_VOLUME};
-use crate::objects::pod::probe::{PATIENT_READINESS, Pace, exec};
+use crate::objects::pod::{Pace, exec};
 
 /// Where preflight finds the node's /var/run. It looks for Docker's socket there, because on a node without Docker a volume for the socket
 /// itself would create a folder.
 const HOST_RUN: &str = "/host/run";
 const NODE_SOCKET: &str = "/var/run/docker.sock";
+/// A command checks the engine's readiness, which hardly ever changes.
+const PATIENT_READINESS: Pace = Pace {
+    period: 10,
+    timeout: 5,
+    failures: 2,
+};
 /// At its start the engine loads the state of its containers.
 const START: Pace = Pace {
     period: 1,

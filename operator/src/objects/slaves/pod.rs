@@ -10,8 +10,7 @@ use super::mesos_resources::{attributes, resources as mesos_resources};
 use super::node_folders::folder_name;
 use super::{COMPONENT, DOCKER_CLIENT, PROGRAM, RUN_DIR, WORK_VOLUME};
 use crate::objects::inputs::Inputs;
-use crate::objects::pod::probe::{PATIENT, PROMPT, exec, tcp};
-use crate::objects::pod::{self, PREFLIGHT, field, sidecar_resources};
+use crate::objects::pod::{self, PATIENT, PREFLIGHT, PROMPT, exec, field, sidecar_resources, tcp};
 use crate::objects::update::OPERATOR_IMAGE;
 use crate::state::validate::ValidatedCloud;
 

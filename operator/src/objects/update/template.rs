@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::PodTemplateSpec;
+use k8s_openapi::api::core::v1::{HostAlias, PodTemplateSpec};
 use mesoscloud_common::cloud::hash::content_hash;
-
-use crate::objects::pod::hosts;
 
 /// Annotations of a workload: hash of its pod template without the operator's image, and that image.
 const CURRENT: Names = ("mesoscloud.io/template-hash", "mesoscloud.io/sidecar-image");
@@ -133,8 +131,8 @@ impl ChosenTemplate {
             hash: content_hash(&built),
             image: terms.image.to_owned(),
         };
-        let is_caused = live
-            .is_some_and(|live| live.has_cause(terms, &cause) || hosts::have_moved(live.template, &built));
+        let is_caused =
+            live.is_some_and(|live| live.has_cause(terms, &cause) || have_hosts_moved(live.template, &built));
         let choice = choose(live, terms, is_caused, &new);
         let is_held_back = choice.current.hash != new.hash;
         let template = match live {
@@ -158,6 +156,17 @@ impl ChosenTemplate {
             is_held_back,
         }
     }
+}
+
+/// Whether a name in the pods' hosts file has another address now.
+fn have_hosts_moved(live: &PodTemplateSpec, built: &PodTemplateSpec) -> bool {
+    fn aliases(template: &PodTemplateSpec) -> impl Iterator<Item = &HostAlias> {
+        let pod = template.spec.as_ref();
+        pod.and_then(|pod| pod.host_aliases.as_ref())
+            .into_iter()
+            .flatten()
+    }
+    aliases(built).any(|new| aliases(live).any(|old| old.hostnames == new.hostnames && old.ip != new.ip))
 }
 
 /// The same template with this image of the operator.
@@ -324,5 +333,34 @@ mod tests {
         }
         let live = LivePods::of(&annotations, &template, true);
         assert_eq!(rebuilt(Some(&live), "2", true).template, labelled("2"));
+    }
+
+    #[test]
+    fn only_a_changed_address_recreates_pods_without_approval() {
+        // The address in the live pods and the present one; whether the pods stay as they are until the update is approved.
+        for (before, now, waits) in [
+            (Some("10.0.0.1"), "10.0.0.1", false),
+            (Some("10.0.0.1"), "10.0.0.2", false),
+            // An earlier operator has created them.
+            (None, "10.0.0.1", true),
+        ] {
+            let pods = |address: Option<&str>| -> PodTemplateSpec {
+                let aliases = address.map(|ip| json!([{"ip": ip, "hostnames": ["blue-zk-0"]}]));
+                serde_json::from_value(json!({"spec": {"containers": [], "hostAliases": aliases}})).unwrap()
+            };
+            let terms = Terms {
+                image: "1",
+                updates: false,
+                is_spec_new: false,
+            };
+            let earlier = ChosenTemplate::new(None, terms, String::new(), pods(before));
+            let live = LivePods::of(&earlier.annotations, &earlier.template, true);
+            let chosen = ChosenTemplate::new(Some(&live), terms, String::new(), pods(Some(now)));
+            assert_eq!(chosen.is_held_back, waits, "{before:?} {now}");
+            assert_eq!(
+                chosen.template,
+                if waits { pods(before) } else { pods(Some(now)) }
+            );
+        }
     }
 }

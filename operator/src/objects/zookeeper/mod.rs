@@ -86,7 +86,7 @@ pub fn build(inputs: &Inputs<'_>, resources: &mut Resources) {
     files.extend((sized_for..members).map(|n| file(n + 1, n)));
     let template = inputs.template(COMPONENT, pod::template(inputs, &hash));
     if template.is_held_back || cloud.refuses(COMPONENT) {
-        resources.unchanged_config_maps.insert(cloud.id.object(COMPONENT));
+        resources.held_back_config_maps.insert(cloud.id.object(COMPONENT));
     }
     add_members(inputs, resources, COMPONENT, &PORTS, template);
     resources.add(&network_policy(inputs));

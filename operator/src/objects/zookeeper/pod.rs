@@ -10,8 +10,9 @@ use serde_json::json;
 
 use super::zoo_cfg::DATA_DIR;
 use crate::objects::inputs::Inputs;
-use crate::objects::pod::probe::{self, PROMPT, fails_if_exists, http};
-use crate::objects::pod::{self, field};
+use crate::objects::java;
+use crate::objects::pod::{self, PROMPT, field, http};
+use crate::objects::verdict::fails_if_exists;
 
 /// Ports of a member, by name.
 pub const PORTS: [(&str, i32); 3] = [
@@ -60,7 +61,7 @@ pub fn template(inputs: &Inputs<'_>, config_hash: &str) -> PodTemplateSpec {
                     {"name": "POD_NAME", "valueFrom": field("metadata.name")},
                     {"name": "ZOOCFGDIR", "value": "/conf"},
                     {"name": "ZOO_LOG_DIR", "value": "/tmp"},
-                    {"name": "SERVER_JVMFLAGS", "value": pod::java_options(&spec.resources, 256)},
+                    {"name": "SERVER_JVMFLAGS", "value": java::options(&spec.resources, 256)},
                 ],
                 "ports": ports,
                 "resources": spec.resources,
@@ -72,7 +73,7 @@ pub fn template(inputs: &Inputs<'_>, config_hash: &str) -> PodTemplateSpec {
                     {"name": "run", "mountPath": RUN_DIR},
                 ],
                 "readinessProbe": http("/readyz", GUARD_PORT, PROMPT),
-                "startupProbe": http(MEMBER_LIVES_PATH, GUARD_PORT, probe::START),
+                "startupProbe": http(MEMBER_LIVES_PATH, GUARD_PORT, java::START),
                 "livenessProbe": fails_if_exists(FAILING),
             }],
             "volumes": [
