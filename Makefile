@@ -59,16 +59,8 @@ check: ## Format, lints, licences, the chart, unit and API server tests; no clus
 test: ## Everything that is claimed: lints, unit, API server and end-to-end tests, on a cluster raised meanwhile
 	@$(TESTBED)/test
 
-soak: release ## What takes long: every write, forty schedules, a million inputs, two hundred deaths of Marathon, dcos and Traefik with Marathon, end-to-end tests, two minutes of chaos, the page in Chromium, all images from a registry; with MACHINE_OF_TODAY that machine too
-	PROPTEST_CASES=40 cargo test --workspace --test simulation
-	PROPTEST_CASES=1000000 cargo test --workspace --test hostile_input
-	SURVIVAL_ROUNDS=200 cargo test --workspace --test marathon survival::
-	cargo test --workspace --test marathon clients:: -- --test-threads=1 --ignored
-	CHAOS_SEED=$${CHAOS_SEED:-2} cargo test --workspace --test e2e -- --test-threads=1 soak::
-	command -v chromium >/dev/null || apt-get install -y --no-install-recommends chromium
-	cargo test --workspace --test page
-	[[ -z "$${MACHINE_OF_TODAY:-}" ]] || $(TESTBED)/today
-	$(TESTBED)/from-registry
+soak: ## The slow tests, for two hours; the last one empties the Docker of the testbed
+	@$(TESTBED)/soak
 
 # What `up` raises, but with programs as they are published.
 release:
