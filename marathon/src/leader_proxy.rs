@@ -49,8 +49,8 @@ pub struct LeaderProxy {
 enum Failure {
     /// The leader does not know of it, so it can be sent again.
     NotSent(String),
-    /// The leader may have begun with it.
-    NotAnswered(String),
+    /// The leader may have begun with it. A request that changes something is refused with this status.
+    NotAnswered(StatusCode, String),
 }
 
 impl LeaderProxy {
@@ -139,10 +139,10 @@ impl LeaderProxy {
                 Leadership::Following(Some(leader)) if leader != own_address => {
                     match self.forward(&leader, &parts, body.clone()).await {
                         Ok(response) => return response,
-                        Err(Failure::NotAnswered(error)) if !parts.method.is_safe() => {
-                            return refuse(StatusCode::BAD_GATEWAY, &error);
+                        Err(Failure::NotAnswered(status, error)) if !parts.method.is_safe() => {
+                            return refuse(status, &error);
                         }
-                        Err(Failure::NotSent(error) | Failure::NotAnswered(error)) => problem = error,
+                        Err(Failure::NotSent(error) | Failure::NotAnswered(_, error)) => problem = error,
                     }
                     deadline.min(Instant::now() + RETRY_INTERVAL)
                 }
@@ -189,11 +189,11 @@ impl LeaderProxy {
             }
             Ok(Err(error)) => {
                 let error = format!("the leader, {leader}, has not answered: {error}");
-                return Err(Failure::NotAnswered(error));
+                return Err(Failure::NotAnswered(StatusCode::BAD_GATEWAY, error));
             }
             Err(_) => {
                 let error = format!("the leader, {leader}, has not answered for {patience:?}");
-                return Ok(refuse(StatusCode::GATEWAY_TIMEOUT, &error));
+                return Err(Failure::NotAnswered(StatusCode::GATEWAY_TIMEOUT, error));
             }
         };
         let (mut parts, body) = response.into_parts();

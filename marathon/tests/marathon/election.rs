@@ -65,6 +65,26 @@ async fn a_request_waits_for_a_leader_but_not_for_ever() {
 }
 
 #[tokio::test]
+async fn only_a_request_that_reads_outlasts_a_silent_leader() {
+    let mesos = Mesos::shared().await;
+    let site = mesos.site().await;
+    // It leads, and the kernel accepts its connections, but it never answers.
+    let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let node = site.create_candidate(silent.local_addr().unwrap().port()).await;
+    let marathon = site.start_at(free_port(), &[("MARATHON_LEADER_PROXY_READ_TIMEOUT", "500")]);
+    let listens = async || tokio::net::TcpStream::connect(marathon.address()).await.ok();
+    eventually("it listens", seconds(10), listens).await;
+    // The leader may have begun with a change, so that is not sent again.
+    let change = http::send("DELETE", marathon.port, "/v2/apps/a", &[], "").await;
+    assert_eq!(change.unwrap().status, 504);
+
+    let waiting = tokio::spawn(http::get(marathon.port, "/ping"));
+    tokio::time::sleep(seconds(2)).await;
+    site.client.delete(&node, None).await.unwrap();
+    assert_eq!(waiting.await.unwrap().unwrap().status, 200);
+}
+
+#[tokio::test]
 async fn the_next_leads_when_a_leader_ends_abdicates_or_is_killed() {
     let mesos = Mesos::shared().await;
     let site = mesos.site().await;
