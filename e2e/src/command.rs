@@ -30,7 +30,16 @@ pub async fn run(program: &str, arguments: &[&str], input: &str) -> Result<Strin
 /// Runs a program with `input`; returns its exit status and output.
 pub async fn output(program: &str, arguments: &[&str], input: &str) -> Result<Output> {
     let what = format!("{program} {}", arguments.join(" "));
-    let mut child = Command::new(program)
+    let mut command = Command::new(program);
+    // By these, `cargo test` describes this package. If the program runs cargo, build scripts would take them for a change, and half of the
+    // dependencies would be compiled again.
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            command.env_remove(&name);
+        }
+    }
+    let mut child = command
         .args(arguments)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
