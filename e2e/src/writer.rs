@@ -1,7 +1,7 @@
 //! A client that writes numbered nodes through a proxy of ZooKeeper, and remembers which writes were acknowledged.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -95,11 +95,13 @@ impl Writer {
 /// Writes one node after another, and connects again whenever that fails.
 async fn write(address: String, acknowledged: watch::Sender<Acknowledged>, stopped: watch::Receiver<bool>) {
     let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
+    // A test that has failed leaves its nodes behind.
+    let run = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
     let mut number = 0_u64;
     let mut client = None;
     while !*stopped.borrow() {
         number += 1;
-        let node = format!("{number:08}");
+        let node = format!("{run}-{number:08}");
         let writing = async {
             let open = if let Some(open) = client.take() {
                 open
