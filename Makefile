@@ -59,7 +59,7 @@ check: ## Format, lints, licences, the chart, unit and API server tests; no clus
 test: ## Everything that is claimed: lints, unit, API server and end-to-end tests, on a cluster raised meanwhile
 	@$(TESTBED)/test
 
-soak: ## The slow tests, for two hours; the last one empties the Docker of the testbed
+soak: ## The slow tests, for hours; the last one empties the Docker of the testbed
 	@$(TESTBED)/soak
 
 # What `up` raises, but with programs as they are published.
