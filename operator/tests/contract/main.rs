@@ -1,5 +1,5 @@
 //! Whatever users had with the first release works with this one: fields, commands, names, paths and messages. What they have stored is
-//! tested in `apiserver/earlier_releases.rs`, metrics in `runtime/metrics.rs`, and the commands of `kubectl mesos` in its own `main.rs`.
+//! tested in `apiserver/earlier_releases.rs`, metrics in `runtime/metrics.rs`, and the commands of `kubectl mesos` in its own `lib.rs`.
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 

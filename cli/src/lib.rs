@@ -1,0 +1,191 @@
+//! `kubectl mesos`: inspects and operates MesosClouds, and exports the apps of a Marathon.
+
+mod addresses;
+mod annotations;
+mod apps;
+mod backup;
+mod check;
+mod cloud;
+mod completion;
+mod control;
+mod convert;
+mod create;
+mod drain;
+mod export;
+mod forward;
+mod install;
+mod json;
+mod logs;
+mod newer;
+mod output;
+mod proxy;
+mod report;
+mod schema;
+mod secrets;
+mod source;
+mod status;
+mod text;
+mod ui;
+mod verify;
+mod yaml;
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{CommandFactory as _, Parser, Subcommand};
+
+use self::cloud::{Cloud, Selection};
+use self::output::Output;
+use self::text::{described, escaped_lines};
+
+/// The version of this release.
+const VERSION: &str = match option_env!("MESOSCLOUD_VERSION") {
+    Some(version) => version,
+    None => env!("CARGO_PKG_VERSION"),
+};
+
+/// Inspects and operates MesosClouds and their apps.
+#[derive(Debug, Parser)]
+#[command(name = "kubectl mesos", bin_name = "kubectl mesos", version = VERSION)]
+struct Cli {
+    #[command(flatten)]
+    selection: Selection,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Shows the whole cloud on one screen: its leaders, its apps, and every problem with its remedy.
+    #[command(after_help = status::FIELDS)]
+    Status(status::Status),
+    /// Prints the name and address of the leading Mesos master.
+    #[command(
+        after_help = "Fields of `-o json`: name, address, and since: when the operator first saw it lead"
+    )]
+    Leader(Output),
+    /// Lists all apps of the cloud's Marathon, including those without a MarathonApp.
+    #[command(after_help = apps::FIELDS)]
+    Apps(Output),
+    /// Restarts an app: Marathon replaces its tasks.
+    Restart {
+        /// Id of the app, such as /shop/web.
+        #[arg(value_parser = apps::id)]
+        app: String,
+    },
+    /// Prints the output of an app's newest task, or, if none is running, of the last one that failed.
+    Logs(logs::Logs),
+    /// Drains a node: removes the slaves of all clouds one at a time, and waits until their tasks run elsewhere.
+    Drain(drain::Drain),
+    /// Makes the operator leave the cloud as it is: it reports the state, but changes nothing.
+    Pause,
+    /// Ends a pause. If the annotation of the pause is in a repository, remove it there too.
+    Resume,
+    /// Updates the pods of a cloud to the operator's release, if the operator offers that. Slaves are only updated with --slaves.
+    Update(control::Update),
+    /// Prints the apps of a Marathon, or those in files, as MarathonApps to keep in a repository. With --marathon and --from, --cloud names
+    /// the cloud that will run the apps; it need not exist yet.
+    Export(export::Export),
+    /// Converts the apps of a Marathon, or those in files, to Deployments and Services, with a comment on everything that has no equivalent.
+    Convert(convert::Convert),
+    /// Prints a MesosCloud that fits the cluster, with its Namespace, to be kept in a repository. It only reads the cluster. In place of the
+    /// namespace `default`, the cloud gets `mesoscloud`, unless --namespace names it.
+    Create(create::Create),
+    /// Checks whether the cluster suits a cloud, and what its cloud lacks, with a remedy for each problem. It only reads; `verify` tests.
+    Check(check::Check),
+    /// Tests a running cloud: every member, every proxy, and an app, which it creates and deletes. Fails if one of them does not work.
+    /// `check` only reads.
+    Verify(verify::Verify),
+    /// Installs the operator, or upgrades it to this release. Clouds are not changed.
+    Install(install::Install),
+    /// Uninstalls the operator. Clouds keep running, unless --delete-clouds deletes them too.
+    Uninstall(install::Uninstall),
+    /// Saves everything of a cloud that cannot be made again to one file, while the cloud runs: its apps, its state and its objects.
+    Backup(backup::Backup),
+    /// Restores what `backup` has saved, also into a new cloud: --namespace and --cloud can name another one.
+    Restore(backup::Restore),
+    /// Writes an archive for a bug report: the cloud's objects, events, logs and state, without Secrets.
+    Report(report::Report),
+    /// Serves a web page on this machine with the namespace's clouds, their apps and recent events, and links to Mesos' and Marathon's pages.
+    Ui {
+        /// Shows the clouds of all namespaces.
+        #[arg(short = 'A', long)]
+        all_namespaces: bool,
+    },
+    /// Prints a script that completes commands and options in your shell.
+    #[command(after_help = completion::SETUP)]
+    Completion(completion::Completion),
+}
+
+/// Why `install` and `uninstall` accept neither a namespace nor a cloud.
+const OPERATOR_OF_ALL: &str = "the operator always has its own namespace";
+
+/// Runs the command that the arguments of the process name.
+#[tokio::main(flavor = "current_thread")]
+pub async fn main() -> ExitCode {
+    // End quietly when the reader of a pipe, such as `head`, closes it.
+    sigpipe::reset();
+    // TLS for --marathon https://…; this fails only if a provider is installed already.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    match Box::pin(run(Cli::parse())).await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {}", escaped_lines(&described(&error)));
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run(cli: Cli) -> Result<()> {
+    let selection = cli.selection;
+    let find = async || Cloud::find(&selection.client().await?, &selection).await;
+    match cli.command {
+        Command::Status(status) => status.run(&selection).await,
+        Command::Leader(output) => {
+            let leader = find().await?.leading_master()?;
+            output.print(&leader, || format!("{} {}\n", leader.name, leader.address))
+        }
+        Command::Logs(logs) => logs.run(&find().await?).await,
+        Command::Apps(output) => apps::print(&find().await?, output).await,
+        Command::Restart { app } => apps::restart(&find().await?, &app).await,
+        Command::Drain(drain) => {
+            selection.refuse_cloud("a node has slaves of all clouds")?;
+            drain.run(&selection.client().await?).await
+        }
+        Command::Pause => control::pause(&find().await?).await,
+        Command::Resume => control::resume(&find().await?).await,
+        Command::Update(update) => update.run(&find().await?).await,
+        Command::Export(export) => export.run(&selection).await,
+        Command::Convert(convert) => convert.run(&selection).await,
+        Command::Create(create) => Box::pin(create.run(&selection)).await,
+        Command::Check(check) => Box::pin(check.run(&selection)).await,
+        Command::Verify(verify) => verify.run(&find().await?).await,
+        Command::Install(install) => {
+            selection.refuse_cloud(OPERATOR_OF_ALL)?;
+            install.run(selection.client()).await
+        }
+        Command::Uninstall(uninstall) => {
+            selection.refuse_cloud(OPERATOR_OF_ALL)?;
+            uninstall.run(&selection.client().await?).await
+        }
+        Command::Backup(backup) => backup.run(&find().await?).await,
+        Command::Restore(restore) => restore.run(&selection).await,
+        Command::Report(report) => report.run(&find().await?).await,
+        Command::Ui { all_namespaces } => ui::run(&selection, all_namespaces).await,
+        Command::Completion(completion) => completion.run(Cli::command()),
+    }
+}
+
+#[cfg(test)]
+#[path = "../../operator/tests/contract/commands.rs"]
+mod commands;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_command_of_the_first_release_is_accepted() {
+        commands::assert_accepts_released(&Cli::command());
+    }
+}

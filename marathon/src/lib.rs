@@ -1,0 +1,140 @@
+//! MesosCloud's Marathon: it runs apps on Apache Mesos, and has the REST API of Marathon 1.11.
+//!
+//! Several of them elect a leader ([`election`]). The leader answers the API and keeps the apps' tasks running ([`leader`]); the others
+//! pass requests on to it ([`leader_proxy`]).
+
+// For the long object that `/v2/info` answers.
+#![recursion_limit = "256"]
+
+mod api;
+mod app;
+mod apps_api;
+mod checks;
+mod definition;
+mod driver;
+mod election;
+mod engine;
+mod events;
+mod flags;
+mod groups;
+mod groups_api;
+mod http;
+mod leader;
+mod leader_proxy;
+mod legacy;
+mod metrics;
+mod offer;
+mod parameters;
+mod paths;
+mod pods_api;
+mod queue;
+mod refusal;
+mod schema;
+mod selector;
+mod server;
+mod store;
+mod task_info;
+mod tasks_api;
+mod time;
+mod tls;
+mod ui;
+mod validate;
+mod versions;
+mod views;
+mod zookeeper;
+
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::TcpListener;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use engine::{deployment, operations, task};
+
+use crate::driver::Masters;
+use crate::election::{Candidate, Leadership};
+use crate::flags::Settings;
+use crate::leader_proxy::LeaderProxy;
+use crate::metrics::Metrics;
+use crate::tls::Certificate;
+use crate::zookeeper::Ensemble;
+
+/// How long requests that are being answered may take when the process is to end, and how long ZooKeeper may take to hear of it.
+const FAREWELL: Duration = Duration::from_secs(1);
+
+/// Runs a Marathon with the arguments and the environment of the process.
+#[tokio::main]
+pub async fn main() -> ExitCode {
+    tracing_subscriber::fmt()
+        .with_target(false)
+        .with_ansi(false)
+        .with_writer(std::io::stderr)
+        .init();
+    match run().await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            tracing::error!("{error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+/// Runs a Marathon until a signal ends it. Fails if it cannot start.
+async fn run() -> Result<(), String> {
+    let variables = std::env::vars_os().filter_map(|(name, value)| {
+        let name = name.into_string().ok()?;
+        Some((name, value.to_string_lossy().into_owned()))
+    });
+    let settings = Arc::new(Settings::read(variables, std::env::args().skip(1))?);
+    let ensemble = Ensemble::parse(&settings.zk).map_err(|error| format!("cannot use --zk: {error}"))?;
+    let masters =
+        Masters::parse(&settings.master).map_err(|error| format!("cannot use --master: {error}"))?;
+    let failed = |error| format!("cannot wait for signals: {error}");
+    let mut terminate = signal(SignalKind::terminate()).map_err(failed)?;
+    let mut interrupt = signal(SignalKind::interrupt()).map_err(failed)?;
+    let address = format!("{}:{}", settings.http_address, settings.http_port);
+    let listener = listen(&address).await?;
+    let (leadership, known) = watch::channel(Leadership::Following(None));
+    let (shutdown, ends) = watch::channel(false);
+    let metrics = Arc::new(Metrics::default());
+    let proxy = LeaderProxy::new(Arc::clone(&settings), known, Arc::clone(&metrics));
+    if let (Some(certificate), Some(key)) = (&settings.ssl_certificate_path, &settings.ssl_key_path) {
+        let certificate = Certificate::open(certificate.clone(), key.clone())?;
+        let listener = listen(&format!("{}:{}", settings.https_address, settings.https_port)).await?;
+        let server = server::run(listener, Some(Arc::new(certificate)), proxy.clone(), ends.clone());
+        tokio::spawn(server);
+    }
+    let mut server = tokio::spawn(server::run(listener, None, proxy, ends.clone()));
+    let candidate = Candidate {
+        settings,
+        ensemble,
+        masters,
+        leadership,
+        metrics,
+    };
+    let mut candidacy = tokio::spawn(candidate.run(ends));
+    tokio::select! {
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+        // Without these two, it would be of no use.
+        _ = &mut server => return Err("the server has ended".to_owned()),
+        ended = &mut candidacy => {
+            let ended = ended.map_err(|error| error.to_string()).flatten();
+            return Err(ended.err().unwrap_or_else(|| "the candidacy has ended".to_owned()));
+        }
+    }
+    tracing::info!("shutting down");
+    shutdown.send_replace(true);
+    let _ = timeout(FAREWELL, async { tokio::join!(candidacy, server) }).await;
+    Ok(())
+}
+
+async fn listen(address: &str) -> Result<TcpListener, String> {
+    let listener = TcpListener::bind(address).await;
+    let listener = listener.map_err(|error| format!("cannot listen at {address}: {error}"))?;
+    tracing::info!("listening at {address}");
+    Ok(listener)
+}
