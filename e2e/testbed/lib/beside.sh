@@ -40,6 +40,15 @@ attended() {
     wait $!
 }
 
+# when_idle COMMAND… only takes processor time that nothing else needs. Linux divides that time among sessions first, so `nice` alone
+# is not enough.
+when_idle() {
+    setsid sh -c '[ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"' - "$@" &
+    # shellcheck disable=SC2064 # this very session
+    trap "kill -- -$!" TERM
+    wait $!
+}
+
 # wait_beside [JOB…] waits for these entries of BESIDE, or else for all.
 wait_beside() {
     local job status
