@@ -5,7 +5,7 @@
 operator_up() {
     local tag
     operator_programs "$1"
-    offer_plugin "$(built "$1" kubectl-mesos)"
+    offer_plugin "$(built "$1" examples/kubectl-mesos)"
     tag=$(key "$(cat "${OPERATOR_PROGRAMS[@]}" | sha256sum)" "$(key_of_folder "$TESTBED/images/operator")")
     # The tag depends on the content: only a changed program causes a rollout.
     image "mesoscloud-operator:$tag" "$tag" fill_operator "${OPERATOR_PROGRAMS[@]}"

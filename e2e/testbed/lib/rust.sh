@@ -40,12 +40,17 @@ testbed_programs() {
 operator_programs() {
     local program
     need_cargo
-    OPERATOR_PROGRAMS=()
-    for program in mesoscloud-operator mesoscloud-marathon kubectl-mesos; do
-        step "build $program ($1)" in_repository \
-            cargo rustc --profile "$1" -p "$program" --bin "$program" -- -C target-feature=+crt-static
-        OPERATOR_PROGRAMS+=("$(built "$1" "$program")")
+    link_statically "$1" mesoscloud-operator --bin mesoscloud-operator
+    OPERATOR_PROGRAMS=("$(built "$1" mesoscloud-operator)")
+    for program in mesoscloud-marathon kubectl-mesos; do
+        link_statically "$1" mesoscloud-static --example "$program"
+        OPERATOR_PROGRAMS+=("$(built "$1" "examples/$program")")
     done
+}
+
+# link_statically PROFILE PACKAGE --bin|--example PROGRAM
+link_statically() {
+    step "build $4 ($1)" in_repository cargo rustc --profile "$1" -p "$2" "$3" "$4" -- -C target-feature=+crt-static
 }
 
 in_repository() {
