@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use k8s_openapi::NamespaceResourceScope;
-use k8s_openapi::api::core::v1::{Namespace, Node};
+use k8s_openapi::api::core::v1::{Namespace, Node, Pod};
 use kube::api::{DeleteParams, ListParams, PostParams};
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
 use kube::{Api, Client, Resource, ResourceExt};
@@ -14,7 +14,7 @@ use crate::{CONTEXT, Context as _, Result, node};
 
 /// Label of the namespaces that tests create.
 const TEST_LABEL: &str = "mesoscloud.io/e2e";
-/// Time for a namespace to be deleted. Its pods alone may take half a minute to end.
+/// Time for a namespace to be deleted, even on a busy machine.
 const NAMESPACE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The kind cluster.
@@ -77,6 +77,9 @@ impl Cluster {
     pub async fn delete_namespace(&self, name: &str) -> Result {
         let namespaces = Api::<Namespace>::all(self.client.clone());
         ignore_not_found(namespaces.delete(name, &DeleteParams::default()).await)?;
+        // With pods in it, a namespace stays as long as the slowest of them might take to end, though all have ended.
+        let (pods, at_once) = (self.api::<Pod>(name), DeleteParams::default().grace_period(0));
+        pods.delete_collection(&at_once, &ListParams::default()).await?;
         wait_for_object(namespaces, name, "is gone", NAMESPACE_TIMEOUT, |namespace| {
             namespace.is_none().then_some(())
         })

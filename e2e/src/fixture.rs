@@ -136,8 +136,7 @@ impl Fixture {
     }
 }
 
-/// Deletes a namespace after its clouds. With pods in it, a namespace stays as long as the slowest of them might take to end,
-/// though all have ended.
+/// Deletes a namespace after its clouds, whose slaves need time to remove their tasks.
 async fn delete_with_clouds(cluster: &Cluster, namespace: &str) -> Result {
     // Some tests have clouds that the Rust types cannot read, so only their names are asked for.
     let clouds = cluster.api::<MesosCloud>(namespace);

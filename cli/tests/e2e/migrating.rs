@@ -90,13 +90,14 @@ fn an_estate_moves_in_as_the_manual_says() -> Result {
 
 /// Removes what the page creates, as far as it still exists, and has the operator connect to no estate again.
 async fn remove(cluster: Cluster) -> Result {
-    let namespaces = format!("delete --ignore-not-found namespace {NAMESPACE} shop");
+    tokio::try_join!(
+        cluster.delete_namespace(NAMESPACE),
+        cluster.delete_namespace("shop")
+    )?;
     let names = format!("marathonapp/{NAME} secret/{NAME}-env role/{NAME}-env rolebinding/{NAME}-env");
     let objects = format!("delete --ignore-not-found -n {SAMPLE_NAMESPACE} {names}");
-    for command in [namespaces, objects] {
-        let done = kubectl(&command.split(' ').collect::<Vec<_>>(), "").await?;
-        assert!(done.status.success(), "{done:?}");
-    }
+    let done = kubectl(&objects.split(' ').collect::<Vec<_>>(), "").await?;
+    assert!(done.status.success(), "{done:?}");
     operator::set_external_networks(&cluster, "").await
 }
 
