@@ -1,4 +1,4 @@
-//! The operator's programs that run beside the members of a cloud, each tested with a real HAProxy or ZooKeeper on loopback.
+//! The operator's programs that run beside the members of a cloud, each tested with a real HAProxy, ZooKeeper or Mesos on loopback.
 #![allow(missing_docs, clippy::unwrap_used, clippy::panic)] // tests
 
 mod agent_supervisor;
@@ -15,6 +15,7 @@ mod proxy_lab;
 mod proxy_large_estate;
 mod proxy_secrets;
 mod proxy_silent_leader;
+mod slave_readiness;
 mod task_containers;
 #[path = "../waiting/mod.rs"]
 mod waiting;

@@ -10,13 +10,15 @@ use std::path::Path;
 
 /// File in the work folder with the identity of the slave that last used it.
 const FILE: &str = "identity";
+/// Link in the work folder to the id that a master has given to the slave.
+pub const LATEST: &str = "meta/slaves/latest";
 
 /// Prepares the work folder for the slave with this identity. Returns the previous identity if it was different.
 pub fn adopt(work_dir: &Path, identity: &str) -> io::Result<Option<String>> {
     let file = work_dir.join(FILE);
     let former = fs::read_to_string(&file).ok().filter(|former| former != identity);
     if former.is_some() {
-        match fs::remove_file(work_dir.join("meta/slaves/latest")) {
+        match fs::remove_file(work_dir.join(LATEST)) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
         }

@@ -4,6 +4,7 @@
 //! - `work_folder`, `container_ids` and `identity` read what the slave's previous life has left.
 //! - `engine` talks to Docker, and `hostname` finds where that publishes ports.
 //! - `check` uses all of these before the slave starts, and `start` starts it.
+//! - `readiness` is the probe of the running slave.
 //! - `start_engine` and `credentials` are for the Docker engine in a slave's pod.
 
 mod check;
@@ -15,6 +16,7 @@ mod hostname;
 mod identity;
 mod image;
 mod install;
+mod readiness;
 mod start;
 mod start_engine;
 pub(super) mod work_folder;
@@ -23,21 +25,15 @@ use std::fs;
 use std::future::pending;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use mesoscloud_common::cloud::message;
 use mesoscloud_common::cloud::names::PULL_SECRETS_DIR;
 use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
-use mesoscloud_common::http;
 use rustix::process::{Pid, Signal};
-use serde_json::Value;
-use tokio::time::timeout;
 
 use self::check::{Check, TERMINATION_LOG};
 use self::engine::Engine;
-
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Subcommands of `preflight`.
 #[derive(Debug, Subcommand)]
@@ -90,7 +86,14 @@ pub enum Preflight {
         args: Vec<String>,
     },
     /// Succeeds if the slave is registered with a master.
-    Registered(SlaveAddress),
+    Registered {
+        /// The slave's address.
+        #[command(flatten)]
+        address: SlaveAddress,
+        /// The slave's work folder.
+        #[arg(long, env = "MESOS_WORK_DIR")]
+        work_dir: Option<PathBuf>,
+    },
     /// Makes the slave in this container, which is process 1, unregister and exit, and waits for that.
     Leave,
 }
@@ -141,7 +144,9 @@ pub async fn run(command: Preflight) -> Result<(), String> {
             let locked = work_folder::lock_for_slave(&work_dir, address.socket()).await;
             or_report(locked.and_then(|_locked| Err(start::start(&run_dir, &args))))
         }
-        Preflight::Registered(address) => is_registered(address.socket()).await,
+        Preflight::Registered { address, work_dir } => {
+            readiness::probe(address.socket(), work_dir.as_deref()).await
+        }
         Preflight::Leave => leave().await,
     }
 }
@@ -154,20 +159,6 @@ fn report(failures: &[PreflightFailure], termination_log: &Path) -> String {
     let failures = failures.iter();
     let lines = failures.map(|f| format!("{}: {} {}", f.reason, f.message, f.remedy));
     lines.collect::<Vec<_>>().join("\n")
-}
-
-/// Fails unless the slave is registered with a master. `/health` does not show that: it always answers 200.
-async fn is_registered(slave: SocketAddr) -> Result<(), String> {
-    let answer = timeout(ANSWER_TIMEOUT, http::get(slave, "/metrics/snapshot")).await;
-    let metrics: Value = match &answer {
-        Ok(Ok(metrics)) => serde_json::from_slice(metrics).unwrap_or_default(),
-        _ => Value::Null,
-    };
-    if metrics["slave/registered"].as_f64() >= Some(1.0) {
-        Ok(())
-    } else {
-        Err("not registered with a master".to_owned())
-    }
 }
 
 /// On SIGUSR1 the slave unregisters, so that the master removes it at once instead of after 75 s, ends its executors, and exits (Mesos
