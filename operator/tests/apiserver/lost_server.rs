@@ -50,7 +50,7 @@ async fn an_operator_notices_that_its_api_server_is_lost() {
     create_cloud(&client, &cloud(ns, "after", json!({}))).await;
     let maps = Api::<ConfigMap>::namespaced(client, ns);
     // First the watch ends, and then perhaps a request on another lost connection.
-    eventually("the operator sees the cloud", 2 * PATIENCE, async || {
+    eventually("the operator sees the cloud", PATIENCE, async || {
         maps.get_opt("after-zk").await.unwrap()
     })
     .await;

@@ -26,8 +26,8 @@ use tokio::sync::{Mutex, oneshot};
 
 pub use crate::api_server::ApiServer;
 
-/// Longest wait for anything. The API server answers in milliseconds, but a busy machine is slower.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+/// Longest wait for anything. On a busy machine, the API server needs most of a minute for the largest objects.
+pub const PATIENCE: Duration = Duration::from_secs(120);
 
 impl ApiServer {
     /// The API server of all tests. It starts with the first of them and ends with the last, so each test keeps to
