@@ -48,10 +48,11 @@ fn a_bad_image_stops_at_the_first_member_and_is_rolled_back() -> Result {
         let load = Load::start(&cloud.name);
         load.warm_up().await?;
         cloud.patch_spec(&json!({"masters": {"image": MISSING}})).await?;
-        let stalled = cloud
-            .wait_for_condition("Stalled", "True", "ImagePullFailed")
+        // `Stalled` follows a minute later, which `soak::gitops` waits for. The simulation keeps broken images for longer.
+        let masters = cloud
+            .wait_for_condition("MastersReady", "False", "ImagePullFailed")
             .await?;
-        assert!(stalled.message.contains(MISSING), "{}", stalled.message);
+        assert!(masters.message.contains(MISSING), "{}", masters.message);
         operator::provoke_repair(&cloud).await?;
         let replaced = changed_pods(&before, &cloud.pod_identities().await?);
         assert_eq!(replaced.len(), 1, "{replaced:?}");
