@@ -213,12 +213,17 @@ impl Cloud {
 
     /// Deletes it, and waits until it and all its pods are gone.
     pub async fn delete(&self) -> Result {
+        self.delete_object().await?;
+        self.wait_for_ready_pods(0).await
+    }
+
+    /// Deletes it, and waits until it is gone. Its pods take longer.
+    pub(crate) async fn delete_object(&self) -> Result {
         ignore_not_found(self.api().delete(&self.name, &DeleteParams::default()).await)?;
         wait_for_object(self.api(), &self.name, "is gone", CONDITION_TIMEOUT, |cloud| {
             cloud.is_none().then_some(())
         })
-        .await?;
-        self.wait_for_ready_pods(0).await
+        .await
     }
 
     /// Label selector of everything that belongs to it.

@@ -13,6 +13,7 @@ use mesoscloud_crds::MesosCloud;
 use serde_json::Value;
 
 use crate::cloud::small_spec;
+use crate::wait::eventually;
 use crate::{CONTEXT, Cloud, Cluster, Error, Result, SAMPLE_NAME, SAMPLE_NAMESPACE};
 use crate::{command, diagnostics, operator};
 
@@ -141,7 +142,13 @@ async fn delete_with_clouds(cluster: &Cluster, namespace: &str) -> Result {
     // Some tests have clouds that the Rust types cannot read, so only their names are asked for.
     let clouds = cluster.api::<MesosCloud>(namespace);
     for cloud in clouds.list_metadata(&ListParams::default()).await? {
-        Cloud::new(cluster, namespace, &cloud.name_any()).delete().await?;
+        let cloud = Cloud::new(cluster, namespace, &cloud.name_any());
+        cloud.delete_object().await?;
+        eventually("its slaves have ended", async || {
+            let left = cloud.pods(Some("slave")).await?.len();
+            Ok((left == 0).then_some(()).ok_or(format!("{left} are left")))
+        })
+        .await?;
     }
     cluster.delete_namespace(namespace).await
 }
