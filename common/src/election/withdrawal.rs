@@ -15,8 +15,8 @@ pub struct Withdrawal {
     pub pod: String,
     /// The masters' folder in ZooKeeper.
     pub path: String,
-    /// Its address, `ip:port`, which identifies the announcement.
-    pub address: String,
+    /// Its address, `ip:port`, which identifies the announcement. `None` if the announcement stays.
+    pub announced_at: Option<String>,
     /// Name of the candidacy's node.
     pub node: String,
     /// Id of the ZooKeeper session that created the node.
@@ -61,12 +61,15 @@ async fn delete(client: &Client, left: &Withdrawal) -> Result<bool, Error> {
 
 /// A replica is announced as `log-replica(1)@ip:port`.
 async fn delete_announcement(client: &Client, left: &Withdrawal) -> Result<(), Error> {
+    let Some(address) = &left.announced_at else {
+        return Ok(());
+    };
     let folder = format!("{}/log_replicas", left.path);
     let announced = match client.list_children(&folder).await {
         Err(Error::NoNode) => return Ok(()),
         announced => announced?,
     };
-    let address = format!("@{}", left.address);
+    let address = format!("@{address}");
     let delete = async |node: String| {
         let node = format!("{folder}/{node}");
         match client.get_data(&node).await {

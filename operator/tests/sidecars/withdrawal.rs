@@ -44,7 +44,7 @@ async fn a_dead_replica_is_forgotten_even_while_its_candidacy_has_to_stay() {
         let left = Withdrawal {
             pod: String::new(),
             path: "/mesos".to_owned(),
-            address: "10.0.0.7:5050".to_owned(),
+            announced_at: Some("10.0.0.7:5050".to_owned()),
             node: candidates[0].clone(),
             owner,
             made_until,

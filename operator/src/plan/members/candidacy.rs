@@ -54,10 +54,13 @@ pub fn orphaned(cloud: &ValidatedCloud, world: &World) -> Result<Option<Withdraw
     if may_run && !can_be_succeeded {
         return Ok(None);
     }
+    // A master outlives a forced deletion by a moment, and would announce its replica again. That delays the next leader, which does not
+    // need this vote. The guard deletes the announcement when the master has exited.
+    let is_left_to_guard = cloud.spec.masters.guard && can_be_succeeded && !may_run;
     Ok(Some(Withdrawal {
         pod,
         path: cloud.spec.masters.zk_path.clone(),
-        address: leader.address.clone(),
+        announced_at: (!is_left_to_guard).then(|| leader.address.clone()),
         node: leader.node.clone(),
         owner: leader.owner,
         // Clocks do not matter for the process on a lost node: it exits, or is gone.
@@ -225,6 +228,26 @@ mod tests {
             let withdrawal = orphaned(&cloud, &led_by(address, others)).unwrap();
             let can_be_succeeded = withdrawal.map(|withdrawal| withdrawal.can_be_succeeded);
             assert_eq!(can_be_succeeded, expected, "{address} {others}");
+        }
+    }
+
+    #[test]
+    fn the_announcement_is_left_to_the_guard_if_the_others_are_a_quorum() {
+        let replaced = "10.0.0.9:5050";
+        // Whether masters have guards, how many others serve, and the announcement that the operator deletes.
+        for (guard, others, expected) in [
+            (true, 2, None),
+            (true, 1, Some(replaced)),
+            (false, 2, Some(replaced)),
+            (false, 1, Some(replaced)),
+        ] {
+            let cloud = valid_cloud(json!({"masters": {"guard": guard}}));
+            let mut world = led_by(replaced, others);
+            if let Err(Question::Votes(guards)) = orphaned(&cloud, &world) {
+                world.answers.votes.insert(guards, 1);
+            }
+            let withdrawal = orphaned(&cloud, &world).unwrap().unwrap();
+            assert_eq!(withdrawal.announced_at.as_deref(), expected, "{guard} {others}");
         }
     }
 
