@@ -16,7 +16,7 @@ pub struct Withdrawal {
     /// The masters' folder in ZooKeeper.
     pub path: String,
     /// Its address, `ip:port`, which identifies the announcement. `None` if the announcement stays.
-    pub announced_at: Option<String>,
+    pub replica_address: Option<String>,
     /// Name of the candidacy's node.
     pub node: String,
     /// Id of the ZooKeeper session that created the node.
@@ -27,8 +27,8 @@ pub struct Withdrawal {
     pub can_be_succeeded: bool,
 }
 
-/// Deletes the announcement of the master's replica, for whose vote the next leader would wait, and then its candidacy. Uses the existing
-/// session, or else a new one. Returns whether the candidacy was deleted.
+/// Deletes the announcement of the master's replica, for whose vote the next leader would wait, and then its candidacy, unless `left`
+/// says that they stay. Uses the existing session, or else a new one. Returns whether the candidacy was deleted.
 pub async fn withdraw(
     live: Option<Client>,
     electorate: &Electorate,
@@ -61,7 +61,7 @@ async fn delete(client: &Client, left: &Withdrawal) -> Result<bool, Error> {
 
 /// A replica is announced as `log-replica(1)@ip:port`.
 async fn delete_announcement(client: &Client, left: &Withdrawal) -> Result<(), Error> {
-    let Some(address) = &left.announced_at else {
+    let Some(address) = &left.replica_address else {
         return Ok(());
     };
     let folder = format!("{}/log_replicas", left.path);

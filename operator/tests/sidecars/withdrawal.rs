@@ -34,17 +34,19 @@ async fn a_dead_replica_is_forgotten_even_while_its_candidacy_has_to_stay() {
         marathon_path: String::new(),
     };
     let own = client.session_id().0;
-    for (owner, made_until, can_be_succeeded, left_replicas) in [
-        (own, 0, true, 2),
-        (own, i64::MAX, false, 1),
+    let dead = Some("10.0.0.7:5050");
+    for (owner, replica_address, made_until, can_be_succeeded, left_replicas) in [
+        (own, dead, 0, true, 2),
+        (own, None, i64::MAX, false, 2),
+        (own, dead, i64::MAX, false, 1),
         // Its name is that of a node from before ZooKeeper lost its data.
-        (own + 1, i64::MAX, true, 1),
-        (own, i64::MAX, true, 1),
+        (own + 1, dead, i64::MAX, true, 1),
+        (own, dead, i64::MAX, true, 1),
     ] {
         let left = Withdrawal {
             pod: String::new(),
             path: "/mesos".to_owned(),
-            announced_at: Some("10.0.0.7:5050".to_owned()),
+            replica_address: replica_address.map(str::to_owned),
             node: candidates[0].clone(),
             owner,
             made_until,

@@ -60,7 +60,7 @@ pub fn orphaned(cloud: &ValidatedCloud, world: &World) -> Result<Option<Withdraw
     Ok(Some(Withdrawal {
         pod,
         path: cloud.spec.masters.zk_path.clone(),
-        announced_at: (!is_left_to_guard).then(|| leader.address.clone()),
+        replica_address: (!is_left_to_guard).then(|| leader.address.clone()),
         node: leader.node.clone(),
         owner: leader.owner,
         // Clocks do not matter for the process on a lost node: it exits, or is gone.
@@ -247,7 +247,11 @@ mod tests {
                 world.answers.votes.insert(guards, 1);
             }
             let withdrawal = orphaned(&cloud, &world).unwrap().unwrap();
-            assert_eq!(withdrawal.announced_at.as_deref(), expected, "{guard} {others}");
+            assert_eq!(
+                withdrawal.replica_address.as_deref(),
+                expected,
+                "{guard} {others}"
+            );
         }
     }
 
@@ -275,6 +279,8 @@ mod tests {
             world.nodes = vec![live(node)];
             let withdrawal = orphaned(&cloud, &world).unwrap();
             assert_eq!(withdrawal.is_some(), expected, "{ready} {seconds} {others}");
+            // Its guard is lost too, so the announcement is not left to it.
+            assert!(withdrawal.is_none_or(|withdrawal| withdrawal.replica_address.is_some()));
         }
     }
 }
