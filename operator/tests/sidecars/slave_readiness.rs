@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 
 use mesoscloud_common::http;
 use serde_json::Value;
 use tokio::process::{Child, Command};
+use tokio::time::timeout;
 
 use crate::zookeeper::ZooKeeper;
 use crate::{PATIENCE, eventually, free_port};
@@ -51,7 +53,9 @@ async fn is_ready(port: u16, work_dir: &Path) -> bool {
 }
 
 async fn metric(port: u16, name: &str) -> Option<f64> {
-    let answer = http::get(([127, 0, 0, 1], port).into(), "/metrics/snapshot").await;
+    let request = http::get(([127, 0, 0, 1], port).into(), "/metrics/snapshot");
+    // While Mesos starts, it leaves some requests unanswered for good.
+    let answer = timeout(Duration::from_secs(3), request).await.ok()?;
     serde_json::from_slice::<Value>(&answer.ok()?).ok()?[name].as_f64()
 }
 

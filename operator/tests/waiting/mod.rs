@@ -1,24 +1,30 @@
 //! Helpers for tests that start programs.
-#![allow(missing_docs)]
+#![allow(missing_docs, clippy::panic)] // tests
 
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 /// Calls `look` until it finds something, and panics if that takes longer than `patience`.
 pub async fn eventually<T>(what: &str, patience: Duration, mut look: impl AsyncFnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = look().await {
-            return found;
+    let search = async {
+        loop {
+            if let Some(found) = look().await {
+                return found;
+            }
+            sleep(Duration::from_millis(20)).await;
         }
-        assert!(
-            begun.elapsed() < patience,
-            "waited {patience:?} in vain until {what}"
-        );
-        sleep(Duration::from_millis(20)).await;
-    }
+    };
+    let found = timeout(patience, search).await;
+    found.unwrap_or_else(|_| panic!("waited {patience:?} in vain until {what}"))
+}
+
+#[tokio::test]
+#[should_panic(expected = "in vain until it answers")]
+async fn a_wait_ends_even_if_a_look_does_not() {
+    let look = async || std::future::pending::<Option<()>>().await;
+    eventually("it answers", Duration::from_millis(10), look).await;
 }
 
 /// Returns a port at which nobody listens, and a different one for each call in this process. It lies below the range

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, Once, OnceLock, Weak};
 
 use serde_json::Value;
 use tempfile::TempDir;
+use tokio::time::timeout;
 
 use super::marathon::Site;
 use super::zookeeper::ZooKeeper;
@@ -137,8 +138,9 @@ pub async fn wait_for_leader(masters: &[Master]) -> u16 {
     eventually("a master leads", seconds(90), async || {
         for master in masters {
             master.keep_running();
-            let reply = http::get(master.port, "/master/api/v1/scheduler").await;
-            if reply.is_ok_and(|reply| matches!(reply.status, 401 | 405)) {
+            // While Mesos starts, it leaves some requests unanswered for good.
+            let reply = timeout(seconds(3), http::get(master.port, "/master/api/v1/scheduler")).await;
+            if matches!(reply, Ok(Ok(reply)) if matches!(reply.status, 401 | 405)) {
                 return Some(master.port);
             }
         }
