@@ -12,6 +12,7 @@ use crate::proxy_lab::{LEADER_UP_COMMANDS, Lab, request, request_with};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_leader_needs_no_reload_and_interrupts_no_request() {
     let lab = Lab::start(Kind::Mesos, 3).await;
+    lab.disable_checks().await;
     let worker = lab.worker_pid().await;
     let port = lab.port;
     let slow = tokio::spawn(request(port, "GET", "/slow"));
@@ -24,10 +25,10 @@ async fn a_new_leader_needs_no_reload_and_interrupts_no_request() {
     .await;
     lab.fakes[0].set_role(Role::Standby);
     lab.fakes[1].set_role(Role::Recovering);
-    // The agent may have set the first leader up already, if it was faster than HAProxy's first check.
-    let up_commands_before = lab.metric(LEADER_UP_COMMANDS);
     lab.report_leader(Some(1));
     sleep(Duration::from_millis(300)).await;
+    // The agent may have set the first leader up already, if it was faster than HAProxy's first check.
+    let up_commands_before = lab.metric(LEADER_UP_COMMANDS);
     let ready = Instant::now();
     lab.fakes[1].set_role(Role::Leader);
     lab.wait_until_served_by("master-1").await;

@@ -292,6 +292,25 @@ impl Lab {
         states.unwrap().lines().any(|line| line.contains(&up))
     }
 
+    /// Switches HAProxy's own checks off until its next reload, so that only the agent can find a leader.
+    pub async fn disable_checks(&self) {
+        let backend = self.kind.leader_backend().unwrap();
+        for server in self.servers() {
+            let command = format!("disable health {backend}/{}", server.name);
+            assert_eq!(self.run_command(&command).await.unwrap().trim(), "");
+        }
+        // The result of a check that has begun still counts. Column 14 has its flags: 1 is "in progress".
+        let is_checking = |line: &str| {
+            let flags = line.split(' ').nth(13).and_then(|flags| flags.parse::<u8>().ok());
+            flags.is_some_and(|flags| flags & 1 == 1)
+        };
+        self.wait_until("the last checks have ended", async |lab| {
+            let states = lab.run_command(&format!("show servers state {backend}")).await;
+            !states.unwrap().lines().any(is_checking)
+        })
+        .await;
+    }
+
     /// The server that the configuration file lists first: the leader that the operator reported last.
     pub fn first_server_in_file(&self) -> String {
         let cfg = self.read_file("haproxy.cfg");
