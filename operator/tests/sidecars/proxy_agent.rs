@@ -140,7 +140,7 @@ async fn a_server_with_a_new_address_gets_no_requests_before_its_check() {
     assert_ne!(lab.worker_pid().await, worker);
     // The leader is called master-4 now, and a check finds it.
     lab.wait_until_served_by("master-4").await;
-    let states = lab.run_command("show servers state mesos").await.unwrap();
+    let states = lab.server_states().await;
     for Server { name, address } in &servers {
         let port = address.rsplit_once(':').unwrap().1;
         assert!(

@@ -2,6 +2,7 @@
 
 pub mod client;
 pub mod fakes;
+mod http;
 pub mod program;
 
 use std::process::Stdio;
@@ -16,10 +17,11 @@ use mesoscloud_sidecars::proxy_agent::{Agent, Desired, Hold, Secrets, Status, ke
 
 use crate::{PATIENCE, free_port};
 use fakes::{Fake, Role};
+pub use http::{Answer, request, request_with};
 use rustix::net::listen;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpListener, TcpStream, UnixStream};
+use tokio::net::{TcpListener, UnixStream};
 use tokio::process::{Child, Command};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -284,12 +286,16 @@ impl Lab {
         value.map_or(0, |value| value.trim().parse().unwrap())
     }
 
+    /// HAProxy's table of the servers among which it looks for the leader.
+    pub async fn server_states(&self) -> String {
+        let command = format!("show servers state {}", self.kind.leader_backend().unwrap());
+        self.run_command(&command).await.unwrap()
+    }
+
     /// Whether HAProxy sends requests to this server, because it takes it for the leader.
     pub async fn is_up(&self, server: &str) -> bool {
-        let backend = self.kind.leader_backend().unwrap();
-        let states = self.run_command(&format!("show servers state {backend}")).await;
         let up = format!(" {server} 127.0.0.1 2 ");
-        states.unwrap().lines().any(|line| line.contains(&up))
+        self.server_states().await.lines().any(|line| line.contains(&up))
     }
 
     /// Switches HAProxy's own checks off until its next reload, so that only the agent can find a leader.
@@ -305,8 +311,7 @@ impl Lab {
             flags.is_some_and(|flags| flags & 1 == 1)
         };
         self.wait_until("the last checks have ended", async |lab| {
-            let states = lab.run_command(&format!("show servers state {backend}")).await;
-            !states.unwrap().lines().any(is_checking)
+            !lab.server_states().await.lines().any(is_checking)
         })
         .await;
     }
@@ -363,52 +368,4 @@ impl Drop for Lab {
             agent.abort();
         }
     }
-}
-
-/// An answer that came through the proxy.
-#[derive(Clone, Debug)]
-pub struct Answer {
-    pub status: u16,
-    pub head: String,
-    /// The server that answered, according to HAProxy, or `None` if HAProxy itself answered.
-    pub server: Option<String>,
-    pub body: String,
-}
-
-impl Answer {
-    /// Asserts that HAProxy itself refused the request because nobody leads, and asked the client to try again.
-    pub fn assert_no_leader(&self) {
-        assert_eq!((self.status, self.server.as_deref()), (503, None), "{self:?}");
-        let head = self.head.to_ascii_lowercase();
-        assert!(head.contains("retry-after: 1"), "{head}");
-    }
-}
-
-/// Sends one request on a new connection. Returns `None` if the connection is refused or ends without an answer.
-pub async fn request(port: u16, method: &str, path: &str) -> Option<Answer> {
-    request_with(port, method, path, "").await
-}
-
-/// The same with additional headers, each with its line break.
-pub async fn request_with(port: u16, method: &str, path: &str, headers: &str) -> Option<Answer> {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).await.ok()?;
-    let request =
-        format!("{method} {path} HTTP/1.1\r\nHost: cloud.example\r\nConnection: close\r\n{headers}\r\n");
-    stream.write_all(request.as_bytes()).await.ok()?;
-    let mut text = String::new();
-    stream.read_to_string(&mut text).await.ok()?;
-    let (head, body) = text.split_once("\r\n\r\n")?;
-    let header = |name: &str| {
-        head.lines().find_map(|line| {
-            line.to_ascii_lowercase()
-                .strip_prefix(name)
-                .map(|value| value.trim().to_owned())
-        })
-    };
-    Some(Answer {
-        status: head.split(' ').nth(1)?.parse().ok()?,
-        server: header("x-mesoscloud-server:"),
-        head: head.to_owned(),
-        body: body.to_owned(),
-    })
 }
