@@ -165,8 +165,10 @@ pub(super) fn checked_quantities(schema: &mut Schema) {
     for field in ["limits", "requests"] {
         if let Some(Value::Object(quantities)) = schema.pointer_mut(&format!("/properties/{field}")) {
             quantities.insert("maxProperties".to_owned(), json!(16));
+            // Before 1.34, the API server estimates the cost as if an int-or-string were as long as a whole request. Its budget
+            // allows one pass over the value; `string(self)` and `type(self) == int` would each count as a second one.
             let rule = json!({
-                "rule": "isQuantity(string(self))",
+                "rule": "type(self) in [int] || isQuantity(self)",
                 "message": "must be a quantity of Kubernetes, such as 500m, 2 or 1Gi",
             });
             quantities["additionalProperties"]["maxLength"] = json!(32);
@@ -196,4 +198,25 @@ fn opaque_object(_: &mut SchemaGenerator) -> Schema {
 
 fn opaque() -> serde_json::Value {
     serde_json::json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::MesosCloud;
+
+    /// `render` and `kubectl mesos check` evaluate the rules with another implementation of CEL than the API server's.
+    #[test]
+    fn quantities_are_checked_without_an_api_server() {
+        for (memory, is_valid) in [(json!("1Gi"), true), (json!(2), true), (json!("1GB"), false)] {
+            let spec = json!({"masters": {"resources": {"limits": {"memory": memory}}}});
+            let cloud = MesosCloud::new("blue", serde_json::from_value(spec).unwrap());
+            let errors = cloud.validate_cel().err();
+            assert_eq!(errors.is_none(), is_valid, "{memory}: {errors:?}");
+            assert!(
+                is_valid || format!("{errors:?}").contains("must be a quantity"),
+                "{errors:?}"
+            );
+        }
+    }
 }
