@@ -169,9 +169,12 @@ async fn remove_others(client: &Client, kept: &[DynamicObject]) -> Result<usize>
             continue;
         }
         let objects = Api::<DynamicObject>::all_with(client.clone(), &resource);
-        for mut found in objects.list(&selected).await.map_err(api_error)? {
-            found.types.clone_from(&object.types);
-            all.push(found);
+        // Only their metadata: Kubernetes 1.30 sends an empty list of admission policies without `items`, which kube cannot read.
+        for found in objects.list_metadata(&selected).await.map_err(api_error)? {
+            all.push(DynamicObject {
+                metadata: found.metadata,
+                ..DynamicObject::new("", &resource)
+            });
         }
         kinds.push(resource);
     }
