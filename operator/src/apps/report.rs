@@ -46,7 +46,11 @@ impl Reporter {
         match apps.patch_status(&name, &params, &patch).await {
             // The MarathonApp was deleted meanwhile.
             Err(kube::Error::Api(status)) if status.code == 404 => return Ok(()),
-            written => drop(written?),
+            Err(error) => {
+                self.events.explain_refused_status(app, &error).await;
+                return Err(error);
+            }
+            Ok(_) => {}
         }
         if let Some((reason, warns, note)) = status_event(app.status.as_ref(), &status) {
             self.events.publish(app, &reason, warns, note).await;

@@ -59,7 +59,10 @@ pub async fn publish(
                 cloud.metadata.resource_version = current.metadata.resource_version;
                 cloud.status = current.status;
             }
-            Err(error) => return Err(error),
+            Err(error) => {
+                events.explain_refused_status(cloud.as_ref(), &error).await;
+                return Err(error);
+            }
         }
     }
 }

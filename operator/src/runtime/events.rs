@@ -1,7 +1,11 @@
 //! Publishes Kubernetes events.
 
+use k8s_openapi::api::events::v1 as events;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
+use k8s_openapi::jiff::Timestamp;
+use kube::api::{ObjectMeta, PostParams};
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
-use kube::{Client, Resource};
+use kube::{Api, Client, Resource, ResourceExt as _};
 use mesoscloud_common::cloud::names::MANAGER;
 use mesoscloud_crds::TROUBLESHOOTING;
 
@@ -48,6 +52,44 @@ impl Publisher {
         let recorder = Recorder::new(self.client.clone(), self.reporter.clone());
         if let Err(error) = recorder.publish(&event, &about.object_ref(&())).await {
             tracing::warn!(%error, reason, "event could not be published");
+        }
+    }
+
+    /// Publishes a warning if a status could not be written because the object is invalid. Before 1.33, Kubernetes checks the whole
+    /// object then, including a spec that is older than one of its rules. The event is the only way to tell the user.
+    pub async fn explain_refused_status(&self, about: &impl Resource<DynamicType = ()>, error: &kube::Error) {
+        let kube::Error::Api(refusal) = error else { return };
+        if refusal.code != 422 {
+            return;
+        }
+        // With a fixed name, the retries of one generation create no further event until this one expires.
+        let (uid, generation) = (about.uid(), about.meta().generation);
+        let name = format!("{}.{}", uid.unwrap_or_default(), generation.unwrap_or_default());
+        let note = format!(
+            "the status is not updated until this is corrected: {}",
+            refusal.message
+        );
+        let Reporter { controller, instance } = &self.reporter;
+        let event = events::Event {
+            metadata: ObjectMeta {
+                name: Some(name),
+                ..ObjectMeta::default()
+            },
+            type_: Some("Warning".to_owned()),
+            reason: Some("StatusRefused".to_owned()),
+            note: Some(with_help(note, true)),
+            action: Some("Reconcile".to_owned()),
+            regarding: Some(about.object_ref(&())),
+            event_time: Some(MicroTime(Timestamp::now())),
+            reporting_controller: Some(controller.clone()),
+            reporting_instance: Some(instance.as_ref().unwrap_or(controller).clone()),
+            ..events::Event::default()
+        };
+        let events = Api::namespaced(self.client.clone(), &about.namespace().unwrap_or_default());
+        match events.create(&PostParams::default(), &event).await {
+            Err(kube::Error::Api(status)) if status.code == 409 => {}
+            Err(error) => tracing::warn!(%error, "event could not be published"),
+            Ok(_) => {}
         }
     }
 }
