@@ -8,7 +8,9 @@ SHELL := $(if $(TOOLS),/bin/bash,e2e/testbed/toolbox)
 .DEFAULT_GOAL := help
 # These need nothing but Docker.
 help down clean: SHELL := /bin/bash
-.PHONY: help up cloud down check test soak release bench-failover bench-scale chaos dist docs clean
+# This needs nothing but Rust.
+quick: SHELL := $(if $(shell command -v cargo),/bin/bash,$(SHELL))
+.PHONY: help up cloud down quick check test soak release bench-failover bench-scale chaos dist docs clean
 
 TESTBED := e2e/testbed
 CACHE := $(or $(MESOSCLOUD_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/mesoscloud)
@@ -21,7 +23,7 @@ SAMPLE := manifests/kind.yaml
 help: ## Show this help
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 16
 
-up: ## A running cloud: kind cluster, operator and sample, raised as far as they are missing
+up: ## Create the kind cluster, the operator and a sample cloud, if missing
 	@$(TESTBED)/up
 	$(MAKE) --no-print-directory cloud
 	echo "Mesos      http://127.0.0.1:5050"
@@ -36,33 +38,25 @@ up: ## A running cloud: kind cluster, operator and sample, raised as far as they
 	echo "  kubectl apply --context kind-mesoscloud -f manifests/app.yaml"
 	echo "  kubectl mesos ui --context kind-mesoscloud -n mesoscloud"
 
-cloud: ## The sample, on the cluster that is there
+cloud: ## Create the sample cloud on the existing cluster
 	@$(TESTBED)/cloud $(SAMPLE)
 
-down: ## Take it all down; nothing is left running
+down: ## Delete the cluster, and stop everything that `make up` started
 	@$(TESTBED)/down
 
-check: ## Format, lints, licences, the chart, unit and API server tests; no cluster
-	$(TESTBED)/self-test
-	charts/check
-	cargo fmt --check
-	cargo clippy --workspace --all-targets -- -D warnings
-	command -v cargo-deny >/dev/null || cargo install --locked cargo-deny
-	cargo deny check licenses bans sources
-	if cargo deny fetch db 2>/dev/null; then
-		cargo deny check advisories
-	else
-		echo "the database of advisories cannot be reached: nobody has looked for known flaws"
-	fi
-	cargo test --workspace --exclude mesoscloud-e2e
+quick: ## Check format, Clippy, unit tests and the repository; needs only Rust
+	@$(TESTBED)/quick
 
-test: ## Everything that is claimed: lints, unit, API server and end-to-end tests, on a cluster raised meanwhile
-	@$(TESTBED)/test
+check: ## Run every part of `make test` that needs no cluster
+	@$(TESTBED)/test lint unit simulation integration apiserver oldest-apiserver marathon
 
-soak: ## The slow tests, for hours; the last one empties the Docker of the testbed
-	@$(TESTBED)/soak
+test: ## Run all lints and tests, as CI does; PART=… chooses some (CONTRIBUTING.md)
+	@$(TESTBED)/test $(PART)
 
-# What `up` raises, but with programs as they are published.
+soak: ## Run the slow tests, which takes hours and empties the testbed's Docker; PART=… chooses some
+	@$(TESTBED)/soak $(PART)
+
+# Like `up`, but with release builds.
 release:
 	@$(TESTBED)/up tests release
 	$(MAKE) --no-print-directory cloud

@@ -177,15 +177,11 @@ async fn run(cli: Cli) -> Result<()> {
 }
 
 #[cfg(test)]
-#[path = "../../operator/tests/contract/commands.rs"]
-mod commands;
-
-#[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn every_command_of_the_first_release_is_accepted() {
-        commands::assert_accepts_released(&Cli::command());
+        mesoscloud_support::released::assert_accepts_released(&Cli::command());
     }
 }

@@ -1,19 +1,14 @@
-//! Waiting for something: by watch for one object of Kubernetes, by polling for everything else.
+//! The waits of `mesoscloud_support`, with this crate's error type and with limits that suit a cluster.
 
 use std::fmt::Debug;
-use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use futures::TryStreamExt as _;
-use kube::runtime::WatchStreamExt as _;
-use kube::runtime::watcher::watch_object;
 use kube::{Api, Resource};
+use mesoscloud_support::wait;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
-use tokio::time::sleep;
 
-use crate::{Error, Result};
+use crate::Result;
 
 /// How long [`eventually`] waits, even on a busy machine.
 const POLL_TIMEOUT: Duration = Duration::from_secs(300);
@@ -26,35 +21,12 @@ pub async fn wait_for_object<K, T>(
     name: &str,
     what: &str,
     timeout: Duration,
-    mut find: impl FnMut(Option<&K>) -> Option<T>,
+    find: impl FnMut(Option<&K>) -> Option<T>,
 ) -> Result<T>
 where
     K: Resource + Clone + Debug + Serialize + DeserializeOwned + Send + 'static,
 {
-    let mut last = None;
-    let waiting = async {
-        let mut states = pin!(watch_object(api, name).default_backoff());
-        // After an error, such as one of a restarting API server, the watch resumes by itself.
-        loop {
-            if let Ok(Some(state)) = states.try_next().await {
-                if let Some(found) = find(state.as_ref()) {
-                    return found;
-                }
-                last = state;
-            }
-        }
-    };
-    if let Ok(found) = tokio::time::timeout(timeout, waiting).await {
-        return Ok(found);
-    }
-    let seen = last.and_then(|object| serde_json::to_value(object).ok());
-    let seen = match &seen {
-        Some(object) => object.get("status").unwrap_or(object),
-        None => &Value::Null,
-    };
-    Err(Error::new(format!(
-        "timed out after {timeout:?} waiting until {name} {what}; last seen: {seen:#}"
-    )))
+    Ok(Box::pin(wait::wait_for_object(api, name, what, timeout, find)).await?)
 }
 
 /// Calls `look` again and again until it finds what it looks for. Until then it returns a description of what it saw
@@ -69,18 +41,7 @@ pub async fn within<T>(
     what: &str,
     look: impl AsyncFn() -> Result<Result<T, String>>,
 ) -> Result<T> {
-    let deadline = Instant::now() + timeout;
-    loop {
-        let seen = match look().await {
-            Ok(Ok(found)) => return Ok(found),
-            Ok(Err(seen)) => seen,
-            // While a leader changes, not every request is answered.
-            Err(error) => error.to_string(),
-        };
-        if Instant::now() > deadline {
-            let what = format!("timed out after {timeout:?} waiting until {what}; last seen: {seen}");
-            return Err(Error::new(what));
-        }
-        sleep(POLL_INTERVAL).await;
-    }
+    // While a leader changes, not every request gets a response.
+    let look = async || look().await.unwrap_or_else(|error| Err(error.to_string()));
+    Ok(Box::pin(wait::poll(what, timeout, POLL_INTERVAL, look)).await?)
 }

@@ -62,6 +62,8 @@ use crate::metrics::Metrics;
 use crate::tls::Certificate;
 use crate::zookeeper::Ensemble;
 
+pub use crate::ui::page;
+
 /// How long requests that are being answered may take when the process is to end, and how long ZooKeeper may take to hear of it.
 const FAREWELL: Duration = Duration::from_secs(1);
 

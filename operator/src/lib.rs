@@ -21,7 +21,3 @@ pub mod plan;
 pub mod runtime;
 pub mod state;
 pub mod status;
-
-#[cfg(test)]
-#[path = "../tests/monitored/mod.rs"]
-mod monitored;

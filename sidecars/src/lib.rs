@@ -5,7 +5,3 @@ pub mod guard;
 pub mod haproxy;
 pub mod preflight;
 pub mod proxy_agent;
-
-#[cfg(test)]
-#[path = "../../operator/tests/monitored/mod.rs"]
-mod monitored;

@@ -3,9 +3,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
-#[path = "../../../operator/tests/api_server/mod.rs"]
-mod api_server;
 mod namespace;
+mod samples;
 mod upgrade;
 
 use std::path::Path;
@@ -18,19 +17,18 @@ use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, RoleBinding};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{ApiResource, DynamicObject, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::api_server::{ApiServer, api};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::process::Command;
 use tokio::time::sleep;
 
-use self::api_server::ApiServer;
-
-const RELEASED: &str = include_str!("../../../operator/tests/api_server/manifests-1897a50.yaml");
+const RELEASED: &str = include_str!("../../../operator/tests/contract/manifests/1897a50.yaml");
 const SYSTEM: &str = "mesoscloud-system";
 const NAME: &str = "mesoscloud-operator";
 
@@ -62,12 +60,7 @@ async fn assert_lives(clouds: &Api<MesosCloud>) {
 
 async fn apply(client: &Client, object: Value) {
     let object: DynamicObject = serde_json::from_value(object).unwrap();
-    let kind = object.types.as_ref().unwrap().try_into().unwrap();
-    let resource = ApiResource::from_gvk(&kind);
-    let api: Api<DynamicObject> = match object.namespace() {
-        Some(namespace) => Api::namespaced_with(client.clone(), &namespace, &resource),
-        None => Api::all_with(client.clone(), &resource),
-    };
+    let api = api(client, &object);
     let params = PatchParams::apply("kubectl");
     api.patch(&object.name_any(), &params, &Patch::Apply(&object))
         .await

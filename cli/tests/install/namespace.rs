@@ -3,9 +3,9 @@
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use kube::Api;
 use kube::api::DeleteParams;
+use mesoscloud_support::api_server::ApiServer;
 use serde_json::json;
 
-use crate::api_server::ApiServer;
 use crate::{SYSTEM, apply, control, succeeds};
 
 #[tokio::test(flavor = "multi_thread")]

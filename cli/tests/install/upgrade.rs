@@ -5,13 +5,13 @@ use k8s_openapi::api::rbac::v1::ClusterRoleBinding;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
+use mesoscloud_support::api_server::ApiServer;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use crate::api_server::ApiServer;
 use crate::{NAME, SYSTEM, apply, control, fails, succeeds};
 
-const RELEASED: &str = include_str!("../../../operator/tests/api_server/manifests-9c0a67c.yaml");
+const RELEASED: &str = include_str!("../../../operator/tests/contract/manifests/9c0a67c.yaml");
 const NETWORKS: &str = "MESOSCLOUD_EXTERNAL_NETWORKS";
 
 /// What the operator's Deployment has now: its replicas, and the value of a variable, if it has that.

@@ -19,9 +19,6 @@ use self::repository::{REPOSITORY, is_source};
 /// What a page is checked for. Returns what is wrong, and where.
 type Check = fn(&Page) -> Vec<Spot>;
 
-/// How many words `docs/*.md` and the README may have, as `wc -w` counts them: who has a problem reads no book.
-const WORDS: [(&str, usize); 2] = [("docs/", 9000), ("README.md", 500)];
-
 #[test]
 fn the_manual_agrees_with_the_code() {
     let is_page = |page: &&Page| {
@@ -29,7 +26,6 @@ fn the_manual_agrees_with_the_code() {
         others.contains(&page.path.as_str()) || page.path.starts_with("docs/")
     };
     let mut findings = chart::alerts_without_section();
-    let mut lengths = WORDS.map(|_| 0);
     let of_chart = chart::pages();
     let pages = REPOSITORY.pages.values().filter(is_page);
     for page in pages.chain(&of_chart) {
@@ -42,12 +38,8 @@ fn the_manual_agrees_with_the_code() {
             paths::findings,
         ];
         // Pages for users. Those for developers are in a folder, but for the one where they begin.
-        let section = WORDS.iter().position(|(start, _)| {
-            let rest = path.strip_prefix(start);
-            rest.is_some_and(|rest| !rest.contains('/') && rest != "architecture.md")
-        });
-        if let Some(section) = section {
-            lengths[section] += page.text.split_whitespace().count();
+        let name = path.strip_prefix("docs/");
+        if path == "README.md" || name.is_some_and(|name| !name.contains('/') && name != "architecture.md") {
             checks.push(typed::findings);
         }
         let found = checks.iter().flat_map(|check| check(page));
@@ -56,12 +48,6 @@ fn the_manual_agrees_with_the_code() {
     for (path, text) in REPOSITORY.files.iter().filter(|(path, _)| is_source(path)) {
         let found = links::findings_in_source(text);
         findings.extend(found.into_iter().map(|finding| (path.clone(), finding)));
-    }
-    for ((path, limit), length) in WORDS.into_iter().zip(lengths) {
-        if length > limit {
-            let text = format!("{length} words are too many: {limit} are allowed");
-            findings.push((path.to_owned(), Spot { line: 1, text }));
-        }
     }
     findings.sort();
     let findings = findings

@@ -6,9 +6,6 @@ use serde_json::{Value, json};
 use super::browser::Page;
 use super::playback::{MARKUP, Playback};
 
-#[path = "../../../marathon/src/ui/page.rs"]
-mod page;
-
 fn app(id: &str, instances: u32, more: &Value) -> Value {
     let mut app = json!({
         "id": id, "cmd": format!("echo {MARKUP}"), "cpus": 0.1, "mem": 32, "instances": instances, "tasksRunning": instances,
@@ -22,7 +19,7 @@ fn app(id: &str, instances: u32, more: &Value) -> Value {
 
 /// A Marathon with these apps.
 async fn marathon(apps: &[Value]) -> Result<Playback> {
-    let playback = Playback::start("/ui/", page::page).await?;
+    let playback = Playback::start("/ui/", mesoscloud_marathon::page).await?;
     playback.prepare("GET /v2/deployments", 200, json!([]));
     playback.prepare("GET /v2/queue", 200, json!({"queue": []}));
     show(&playback, apps);

@@ -6,6 +6,8 @@ NODE=$CLUSTER-control-plane
 CONTEXT=kind-$CLUSTER
 WORK=/var/lib/mesoscloud
 CLUSTER_MADE_FROM=$CACHE/cluster.key
+# Its minor version of Kubernetes, which it keeps; empty if kind has chosen that.
+CLUSTER_VERSION=$CACHE/cluster.version
 # The node mounts this copy, so that it also starts when the checkout it was created from has moved.
 AUDIT_POLICY=$CACHE/mesoscloud-audit-policy.yaml
 

@@ -3,7 +3,6 @@
 
 NODE_PACKAGES=systemd,dbus,containerd,runc,containernetworking-plugins,conntrack,iptables,nftables,iproute2,ethtool,\
 util-linux,mount,kmod,pigz,ca-certificates,curl,jq,procps,socat,hostname,libc-bin
-KUBERNETES_IMAGE=testbed/kubernetes:$KUBERNETES_VERSION
 
 # What the node's images have inside beside Kubernetes.
 node_bases() {
@@ -17,23 +16,23 @@ fill_kubernetes_base() {
     layer "$1/layer" "etcd-server=$ETCD_VERSION" iptables nftables conntrack kmod
 }
 
-# node_image sets NODE_IMAGE. Its tag is the hash of all inputs.
+# node_image sets NODE_IMAGE, made of the programs in KUBERNETES and ADDONS. Its tag is the hash of all inputs.
 node_image() {
-    local files list names pause
+    local files list names pause KUBERNETES_IMAGE=testbed/kubernetes:$KUBERNETES_VERSION
     need cc:gcc
     files=$(module_folder "sigs.k8s.io/kind@$KIND_VERSION")/images/base/files
     # The names under which kubeadm looks for its images. All but one are the same image.
-    list=$("$(made kubernetes)"/kubeadm config images list --kubernetes-version "$KUBERNETES_VERSION" 2>/dev/null)
-    grep -q "/coredns:$COREDNS_VERSION\$" <<<"$list" ||
+    list=$("$KUBERNETES/kubeadm" config images list --kubernetes-version "$KUBERNETES_VERSION" 2>/dev/null)
+    [[ $KUBERNETES_VERSION != "$NEWEST_KUBERNETES" ]] || grep -q "/coredns:$COREDNS_VERSION\$" <<<"$list" ||
         fail "Kubernetes $KUBERNETES_VERSION wants another CoreDNS than versions.env names: $list"
     pause=$(grep /pause: <<<"$list")
     mapfile -t names < <(grep -v /pause: <<<"$list")
 
     node_bases
-    image "$KUBERNETES_IMAGE" "$(image_inputs kubernetes "$(kubernetes_key)" "$(image_key testbed/kubernetes-base:1)")" fill_kubernetes
+    image "$KUBERNETES_IMAGE" "$(image_inputs kubernetes "${KUBERNETES##*/}" "${ADDONS##*/}" "$(image_key testbed/kubernetes-base:1)")" fill_kubernetes
     printf 'testbed/%s\n' "${names[@]}" | xargs -n 1 docker tag "$KUBERNETES_IMAGE"
-    image "testbed/$pause" "$(image_inputs pause "$KUBERNETES_VERSION")" fill_pause
-    image testbed/node-bare:1 "$(image_inputs node "$(image_key testbed/node-rootfs:1)" "$KIND_VERSION" "$(kubernetes_key)")" \
+    image "testbed/$pause" "$(image_inputs pause "$NEWEST_KUBERNETES")" fill_pause
+    image testbed/node-bare:1 "$(image_inputs node "$(image_key testbed/node-rootfs:1)" "$KIND_VERSION" "${KUBERNETES##*/}")" \
         fill_node "$files" "$pause"
 
     names=("${names[@]/#/testbed/}" "testbed/$pause" "$KUBERNETES_IMAGE")
@@ -49,25 +48,34 @@ make_node_image() {
 }
 
 fill_kubernetes() {
-    local kubernetes
-    kubernetes=$(made kubernetes)
     cp -r "$TESTBED/images/kubernetes/." "$1"
-    mkdir "$1/programs"
-    cp -P "$kubernetes"/{kubernetes,kube-*,coredns,local-path-provisioner} "$1/programs"
+    copy_programs "$1/programs" "$KUBERNETES"/kube-{apiserver,controller-manager,scheduler,proxy} \
+        "$ADDONS"/{coredns,kube-network-policies,local-path-provisioner}
+}
+
+# copy_programs DIRECTORY PROGRAM… copies each file once, even if several programs are links to it.
+copy_programs() {
+    local directory=$1 program file
+    shift
+    mkdir "$directory"
+    for program in "$@"; do
+        file=$(realpath "$program")
+        [[ -e $directory/${file##*/} ]] || cp "$file" "$directory"
+        [[ -e $directory/${program##*/} ]] || ln -s "${file##*/}" "$directory/${program##*/}"
+    done
 }
 
 # The real one: its source comes with Kubernetes' module.
 fill_pause() {
     cp -r "$TESTBED/images/pause/." "$1"
-    cc -Os -static -s -o "$1/pause" "$(module_folder "k8s.io/kubernetes@$KUBERNETES_VERSION")/build/pause/linux/pause.c"
+    cc -Os -static -s -o "$1/pause" "$(module_folder "k8s.io/kubernetes@$NEWEST_KUBERNETES")/build/pause/linux/pause.c"
 }
 
 # fill_node FOLDER KIND_FILES PAUSE_IMAGE
 fill_node() {
     local context=$1
     cp -r "$TESTBED/images/node/." "$context"
-    mkdir "$context/programs"
-    cp -P "$(made kubernetes)"/{kubernetes,kubeadm,kubelet,kubectl} "$context/programs"
+    copy_programs "$context/programs" "$KUBERNETES"/{kubeadm,kubelet,kubectl}
     # The module cache is read-only and has no executable files.
     cp -r --no-preserve=mode "$2" "$context/kind-files"
     chmod +x "$context"/kind-files/usr/local/bin/* "$context"/kind-files/kind/bin/*

@@ -1,7 +1,5 @@
 # shellcheck shell=bash
-# Programs from the Go module proxy: Kubernetes with what runs beside it in a cluster, kind and Docker's client. And Debian's etcd.
-
-KUBERNETES_PROGRAMS=(kubeadm kubelet kubectl kube-apiserver kube-controller-manager kube-scheduler kube-proxy coredns)
+# Programs that a cluster or a test needs: kind, Helm and Docker's client, from conda-forge or compiled with Go, and Debian's etcd.
 
 need_go() {
     local flaw
@@ -20,87 +18,37 @@ go_flaw() {
     fi
 }
 
-kubernetes_key() {
-    key "$KUBERNETES_VERSION" "$COREDNS_VERSION" "$LOCAL_PATH_PROVISIONER_VERSION" "$NETWORK_POLICIES_VERSION" "$(key_of_folder "$TESTBED/kubernetes")" "$(declare -f make_kubernetes kubernetes_module go_build)"
-}
-
 # build_quickly COMMAND… has the Go compiler collect its garbage only when memory runs short, and leave out debug
 # information, which no program here has in the end, and inlining, which takes a fifth of the time. Each compiler uses one
 # processor, and one more of them runs than there are processors: a twelfth less than threads that wait for each other.
 build_quickly() {
+    # shellcheck disable=SC2329 # COMMAND calls it
+    go() { go_with_progress "$@"; }
     GOGC=off GOMEMLIMIT=2GiB GOMAXPROCS=1 \
         GOFLAGS="$(go env GOFLAGS) -p=$(($(nproc) + 1)) '-gcflags=all=-dwarf=false -l -c=1'" "$@"
+    unset -f go
 }
 
-kubernetes_programs() {
-    build_quickly artifact kubernetes "$(kubernetes_key)" make_kubernetes
-}
-
-# Those that run without a cluster: built, or out of their published images.
-control_plane_programs() {
-    local published
-    published=$(key "$KUBERNETES_VERSION" "$(declare -f copy_control_plane)")
-    # Only the first time is it worth asking a registry.
-    [[ ! -d $CACHE/kubernetes-$(kubernetes_key) && ! -d $CACHE/kubernetes-$published ]] || return 0
-    decide_source
-    if [[ $SOURCE == registry ]]; then
-        artifact kubernetes "$published" copy_control_plane
-    else
-        need_go
-        kubernetes_programs
+# go_with_progress ARGUMENT… runs Go. A build, which is otherwise silent, prints "12/345: PACKAGE" for each package that it compiles.
+go_with_progress() {
+    local plan total
+    if [[ $1 != build && $1 != install ]]; then
+        command go "$@"
+        return
     fi
+    echo "downloading modules"
+    plan=$(command go "$1" -n "${@:2}" 2>&1) || { echo "$plan" && return 1; }
+    total=$(grep -c '/compile ' <<<"$plan" || true)
+    command go "$1" -v "${@:2}" 2>&1 | count_packages "$total"
 }
 
-copy_control_plane() {
-    local program container
-    for program in kube-apiserver kube-controller-manager; do
-        container=$(docker create "registry.k8s.io/$program:$KUBERNETES_VERSION" "$program")
-        docker cp "$container:/usr/local/bin/$program" "$1"
-        docker rm "$container"
+count_packages() {
+    local line count=0
+    while IFS= read -r line; do
+        # Errors have spaces, import paths do not.
+        [[ $line == *" "* ]] || line="$((++count))/$1: $line"
+        echo "$line"
     done
-}
-
-make_kubernetes() {
-    local part minor=${KUBERNETES_VERSION#v1.} package stamp=""
-    part=$(realpath "$1")
-    minor=${minor%%.*}
-    cp -r "$TESTBED/kubernetes" "$part/source"
-    cd "$part/source"
-    # Go reads a go.mod that is there, also one that is still empty.
-    kubernetes_module >modules
-    mv modules go.mod
-    # kubeadm refuses to work with half a version, so all of it is stamped, in both places that have one.
-    for package in k8s.io/component-base/version k8s.io/client-go/pkg/version; do
-        stamp+=" -X $package.gitMajor=1 -X $package.gitMinor=$minor -X $package.gitVersion=$KUBERNETES_VERSION"
-        stamp+=" -X $package.gitCommit=$KUBERNETES_VERSION -X $package.gitTreeState=archive"
-        stamp+=" -X $package.buildDate=$(go list -mod=mod -m -f '{{.Time.Format "2006-01-02T15:04:05Z"}}' k8s.io/kubernetes)"
-    done
-    go_build "$stamp" "$part/" . sigs.k8s.io/kube-network-policies/cmd
-    # By itself, because it calls a library by a name in which only the capitals differ.
-    go_build "" "$part/" github.com/rancher/local-path-provisioner
-    cd "$part"
-    mv cmd kube-network-policies
-    printf '%s\n' "${KUBERNETES_PROGRAMS[@]}" | xargs -n 1 ln -s kubernetes
-    rm -rf source
-}
-
-# The modules that these programs are built of. What they have in common is compiled once, in the newest version that one of
-# them asks for; Go compares each with its public database of checksums.
-kubernetes_module() {
-    local upstream
-    upstream=$(go mod download -json "k8s.io/kubernetes@$KUBERNETES_VERSION" | jq -r .GoMod)
-    cat <<END
-module mesoscloud.io/testbed/kubernetes
-require k8s.io/kubernetes $KUBERNETES_VERSION
-require github.com/coredns/coredns $COREDNS_VERSION
-require github.com/rancher/local-path-provisioner $LOCAL_PATH_PROVISIONER_VERSION
-require sigs.k8s.io/kube-network-policies $NETWORK_POLICIES_VERSION
-END
-    # Kubernetes' commands run with the behaviour of the Go release they were published with. In its repository parts of it are
-    # folders; everywhere else they are modules of the same release (v1.35.4 → v0.35.4).
-    go mod edit -json "$upstream" | jq -r --arg version "v0.${KUBERNETES_VERSION#v1.}" '
-        "go \(.Go)", (.GoDebug[]? | "godebug \(.Key)=\(.Value)"),
-        (.Replace[] | select(.New.Path | startswith("./staging/")) | "replace \(.Old.Path) => \(.Old.Path) \($version)")'
 }
 
 # go_build STAMP OUTPUT PACKAGE…
@@ -109,21 +57,31 @@ go_build() {
 }
 
 kind_program() {
-    build_quickly artifact kind "$(key "$KIND_VERSION" "$(declare -f make_kind)")" make_kind
+    if has_micromamba; then
+        conda_artifact kind "kubernetes-kind=$CONDA_KIND_VERSION"
+    else
+        go_program kind "sigs.k8s.io/kind@$KIND_VERSION"
+    fi
     offer "$(made kind)/kind"
 }
 
-make_kind() {
-    GOBIN=$(realpath "$1") CGO_ENABLED=0 go install -trimpath -ldflags "-s -w" "sigs.k8s.io/kind@$KIND_VERSION"
-}
-
+# helm_program VERSION
 helm_program() {
-    need_go
-    build_quickly artifact helm "$(key "$HELM_VERSION" "$(declare -f make_helm)")" make_helm
+    if has_micromamba; then
+        conda_artifact "helm-$1" "kubernetes-helm=$1"
+    else
+        go_program "helm-$1" "helm.sh/helm/v${1%%.*}/cmd/helm@v$1"
+    fi
 }
 
-make_helm() {
-    GOBIN=$(realpath "$1") CGO_ENABLED=0 go install -trimpath -ldflags "-s -w" "helm.sh/helm/v3/cmd/helm@$HELM_VERSION"
+# go_program NAME PACKAGE@VERSION makes the artifact NAME, which has the program of that package.
+go_program() {
+    need_go
+    build_quickly artifact "$1" "$(key "$2" "$(declare -f make_go_program)")" make_go_program "$2"
+}
+
+make_go_program() {
+    GOBIN=$(realpath "$1") CGO_ENABLED=0 go install -trimpath -ldflags "-s -w" "$2"
 }
 
 # Docker's client as its own image has it: linked statically, so that it runs in whatever image it is copied to.

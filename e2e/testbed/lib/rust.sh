@@ -33,7 +33,7 @@ built() {
 # What Mesos' image has inside beside Mesos itself.
 testbed_programs() {
     need_cargo
-    step "build testbed programs ($1)" in_repository cargo build --profile "$1" --workspace --bin mesos-executors
+    step "build testbed programs ($1)" cargo_with_progress build --profile "$1" --workspace --bin mesos-executors
 }
 
 # The operator's image contains only these programs, which are therefore linked statically; only the last build step differs.
@@ -50,7 +50,12 @@ operator_programs() {
 
 # link_statically PROFILE PACKAGE --bin|--example PROGRAM
 link_statically() {
-    step "build $4 ($1)" in_repository cargo rustc --profile "$1" -p "$2" "$3" "$4" -- -C target-feature=+crt-static
+    step "build $4 ($1)" cargo_with_progress rustc --profile "$1" -p "$2" "$3" "$4" -- -C target-feature=+crt-static
+}
+
+# Without a terminal, cargo would not count the crates that are left.
+cargo_with_progress() {
+    CARGO_TERM_PROGRESS_WHEN=always CARGO_TERM_PROGRESS_WIDTH=100 in_repository cargo "$@"
 }
 
 in_repository() {

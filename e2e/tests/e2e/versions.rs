@@ -5,38 +5,56 @@ use mesoscloud_e2e::cloud::{CONDITION_TIMEOUT, find_endpoint, fixed_node_ports, 
 use mesoscloud_e2e::marathon::Marathon;
 use mesoscloud_e2e::pod::pod_address;
 use mesoscloud_e2e::wait::eventually;
-use mesoscloud_e2e::{Cloud, Context as _, Result, docker, node, test};
+use mesoscloud_e2e::{Cloud, Context as _, Fixture, Result, docker, node, test};
 use serde_json::{Value, json};
 
 use crate::assert_contains_all;
 
+const OLDER_ZOOKEEPER: &str = "localhost/zookeeper:3.4.8";
+const OLDER_MESOS: &str = "localhost/mesos:1.4.3";
+
 #[test]
 fn a_cloud_of_older_versions_replaces_what_dies() -> Result {
     test("versions", async |fixture| {
-        let cloud = fixture.create_small_cloud("older", older_versions()).await?;
-        cloud.wait_until_settled().await?;
-        replace_marathon(&cloud).await?;
-
-        assert_versions(&cloud, "3.4.8", "1.4.3").await?;
-        let marathon = Marathon::at_node_port(&fixture.cluster).await?;
-        let old = marathon.start_app(fixture, "/e2e-older").await?;
-        let slave = cloud.pods(Some("slave")).await?.pop().context("no slave")?;
-        node::signal_pod(&slave, "SIGKILL").await?;
-        docker::wait_until_task_is_removed(&old.id).await?;
-        marathon
-            .wait_for_healthy_task("/e2e-older", Some(&old.id))
-            .await
-            .map(drop)
+        replace_what_dies(fixture, OLDER_ZOOKEEPER, OLDER_MESOS).await
     })
+}
+
+/// Runs an app in a cloud with these images, whose tags are their versions, and kills the leading Marathon and the app's slave.
+pub async fn replace_what_dies(fixture: &Fixture, zookeeper: &str, mesos: &str) -> Result {
+    let cloud = fixture
+        .create_small_cloud("older", with_images(zookeeper, mesos))
+        .await?;
+    cloud.wait_until_settled().await?;
+    replace_marathon(&cloud).await?;
+
+    assert_versions(&cloud, tag(zookeeper), tag(mesos)).await?;
+    let marathon = Marathon::at_node_port(&fixture.cluster).await?;
+    let old = marathon.start_app(fixture, "/e2e-older").await?;
+    let slave = cloud.pods(Some("slave")).await?.pop().context("no slave")?;
+    node::signal_pod(&slave, "SIGKILL").await?;
+    docker::wait_until_task_is_removed(&old.id).await?;
+    marathon
+        .wait_for_healthy_task("/e2e-older", Some(&old.id))
+        .await
+        .map(drop)
+}
+
+fn tag(image: &str) -> &str {
+    image.rsplit_once(':').map_or(image, |(_, tag)| tag)
 }
 
 /// A cloud with older programs, reached at the node ports.
 pub fn older_versions() -> Value {
+    with_images(OLDER_ZOOKEEPER, OLDER_MESOS)
+}
+
+fn with_images(zookeeper: &str, mesos: &str) -> Value {
     json!({
-        "zookeeper": {"replicas": 3, "image": "localhost/zookeeper:3.4.8"},
-        "masters": {"image": "localhost/mesos:1.4.3"},
+        "zookeeper": {"replicas": 3, "image": zookeeper},
+        "masters": {"image": mesos},
         "marathon": {"replicas": 2},
-        "slaves": {"image": "localhost/mesos:1.4.3"},
+        "slaves": {"image": mesos},
         "proxies": {"service": fixed_node_ports()},
     })
 }

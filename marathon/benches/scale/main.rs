@@ -2,18 +2,15 @@
 //! a thousand apps and with a quarter of them, and prints how much more the thousand need. Nothing should grow by more than their number.
 #![allow(clippy::unwrap_used, clippy::panic)] // as tests
 
-#[path = "../../tests/marathon/harness/mod.rs"]
-#[allow(dead_code)] // Tests use the rest.
-mod harness;
 mod master;
 
 use std::time::{Duration, Instant};
 
+use mesoscloud_support::marathon::Site;
+use mesoscloud_support::zookeeper::ZooKeeper;
+use mesoscloud_support::{eventually, free_port, http, seconds};
 use serde_json::{Value, json};
 
-use crate::harness::marathon::Site;
-use crate::harness::zookeeper::ZooKeeper;
-use crate::harness::{eventually, http, seconds};
 use crate::master::Master;
 
 const APPS: [usize; 2] = [250, 1000];
@@ -46,9 +43,9 @@ async fn measure(zookeeper: &ZooKeeper, apps: usize) -> [f64; 5] {
     let site = Site::new(zookeeper, "/unused").await;
     let masters = format!("127.0.0.1:{}", master.port);
     let settings = [("MARATHON_MASTER", masters.as_str())];
-    let mut leader = site.start_at(harness::free_port(), &settings);
+    let mut leader = site.start_at(free_port(), &settings);
     leader.wait_until_ready().await;
-    let standby = site.start_at(harness::free_port(), &settings);
+    let standby = site.start_at(free_port(), &settings);
     standby.wait_until_ready().await;
 
     let begun = Instant::now();

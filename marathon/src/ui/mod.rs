@@ -9,6 +9,8 @@ use axum::response::IntoResponse as _;
 use super::api::{Answer, ApiRequest, wrong_method};
 use super::refusal::Refusal;
 
+pub use page::page;
+
 /// Answers a request below `/ui`.
 pub async fn answer(request: &ApiRequest) -> Answer {
     if !matches!(request.method(), "GET" | "HEAD") {
@@ -18,7 +20,7 @@ pub async fn answer(request: &ApiRequest) -> Answer {
     match parts.as_slice() {
         // The location is relative, so that it also works behind proxies.
         [] => Ok((StatusCode::FOUND, [(header::LOCATION, "ui/")]).into_response()),
-        [""] => Ok(page::page()),
+        [""] => Ok(page()),
         ["output", task, file @ ("stdout" | "stderr")] => {
             let number = |name| request.parameters.text(name).and_then(|value| value.parse().ok());
             output::read(&request.leader, task, file, number("offset"), number("length")).await

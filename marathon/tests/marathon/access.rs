@@ -4,15 +4,14 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::{free_port, http};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-
-use crate::harness::mesos::Mesos;
-use crate::harness::{free_port, http};
 
 #[tokio::test]
 async fn a_password_and_a_certificate_protect_all_but_ping_and_metrics() {

@@ -1,9 +1,8 @@
 //! What apps ask for really happens, and what is too large is refused.
 
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::{eventually, http, seconds};
 use serde_json::json;
-
-use crate::harness::mesos::Mesos;
-use crate::harness::{eventually, http, seconds};
 
 const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
 

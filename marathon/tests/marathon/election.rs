@@ -3,11 +3,10 @@
 use std::time::Instant;
 
 use http_body_util::BodyExt as _;
-
-use crate::harness::marathon::Site;
-use crate::harness::mesos::Mesos;
-use crate::harness::zookeeper::ZooKeeper;
-use crate::harness::{eventually, free_port, http, seconds};
+use mesoscloud_support::marathon::Site;
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::zookeeper::ZooKeeper;
+use mesoscloud_support::{eventually, free_port, http, seconds};
 
 #[tokio::test]
 async fn a_standby_passes_requests_on_to_the_leader() {

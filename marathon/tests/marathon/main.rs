@@ -6,7 +6,6 @@ mod access;
 mod apps;
 mod clients;
 mod election;
-mod harness;
 mod output;
 mod recorded;
 mod registration;

@@ -1,11 +1,10 @@
 //! What tasks print, which Marathon reads from real agents.
 
+use mesoscloud_support::http::{self, Reply};
+use mesoscloud_support::marathon::Marathon;
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::{eventually, seconds};
 use serde_json::json;
-
-use crate::harness::http::{self, Reply};
-use crate::harness::marathon::Marathon;
-use crate::harness::mesos::Mesos;
-use crate::harness::{eventually, seconds};
 
 async fn read(marathon: &Marathon, task: &str, file: &str) -> Reply {
     http::get(marathon.port, &format!("/ui/output/{task}/{file}"))

@@ -9,16 +9,16 @@
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::wait::poll;
+use mesoscloud_support::{eventually, http, seconds};
 use regex::Regex;
 use serde_json::{Map, Value, json};
 use tokio::time::timeout;
-
-use crate::harness::mesos::Mesos;
-use crate::harness::{eventually, http, seconds};
 
 /// Where the answers differ, and why: the section and number of the request and the place in the answer; the reason.
 const DIFFERENCES: &[(&str, &str)] = &[
@@ -268,16 +268,15 @@ impl Replay {
 
         let until = line.get("until").map(|until| self.fill(&until.to_string()));
         let until: Option<Value> = until.map(|until| serde_json::from_str(&until).unwrap());
-        let begun = Instant::now();
-        let reply = loop {
-            let reply = http::send(method, port, &path, &headers, &body).await.unwrap();
-            // What never comes is a difference.
+        let mut last = None;
+        let send = async || {
+            let reply = last.insert(http::send(method, port, &path, &headers, &body).await.unwrap());
             let is_awaited = until.as_ref().is_none_or(|until| is_awaited(until, &reply.body));
-            if is_awaited || begun.elapsed() > PATIENCE {
-                break reply;
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            is_awaited.then_some(()).ok_or_else(String::new)
         };
+        // What never comes is a difference, so the last response is compared after a timeout too.
+        let waited = poll(&path, PATIENCE, Duration::from_millis(50), send).await;
+        let reply = last.unwrap_or_else(|| panic!("{waited:?}"));
         // It answers before it steps down, and would pass on the next request.
         if (method, path.as_str(), reply.status) == ("DELETE", "/v2/leader", 200) {
             eventually("the other Marathon leads", PATIENCE, async || {

@@ -1,11 +1,10 @@
 //! Marathon as a framework of real masters, when leaders change.
 
+use mesoscloud_support::marathon::Site;
+use mesoscloud_support::mesos::{Agent, Master, Mesos, new_path, wait_for_leader};
+use mesoscloud_support::{eventually, free_port, http, seconds};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use crate::harness::marathon::Site;
-use crate::harness::mesos::{Agent, Master, Mesos, new_path, wait_for_leader};
-use crate::harness::{eventually, free_port, http, seconds};
 
 /// An app that runs a command without a container.
 fn app(id: &str, instances: u32) -> Value {

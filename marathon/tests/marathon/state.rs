@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::{eventually, http, seconds};
 use serde_json::json;
 use zookeeper_client as zk;
-
-use crate::harness::mesos::Mesos;
-use crate::harness::{eventually, http, seconds};
 
 #[tokio::test]
 async fn the_originals_apps_are_left_alone() {

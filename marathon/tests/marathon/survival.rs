@@ -6,15 +6,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use mesoscloud_support::marathon::{Marathon, Site};
+use mesoscloud_support::mesos::{Agent, Master, new_path, wait_for_leader};
+use mesoscloud_support::zookeeper::ZooKeeper;
+use mesoscloud_support::{eventually, http, seconds};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
-
-use crate::harness::marathon::{Marathon, Site};
-use crate::harness::mesos::{Agent, Master, new_path, wait_for_leader};
-use crate::harness::zookeeper::ZooKeeper;
-use crate::harness::{eventually, http, seconds};
 
 fn number(variable: &str, default: u64) -> u64 {
     let given = std::env::var(variable);

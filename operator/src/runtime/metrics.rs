@@ -178,10 +178,10 @@ impl Metrics {
 
 #[cfg(test)]
 mod tests {
+    use mesoscloud_support::released::assert_has_monitored;
     use serde_json::json;
 
     use super::*;
-    use crate::monitored::assert_has_monitored;
 
     #[test]
     fn every_metric_of_the_operator_that_is_monitored_exists() {

@@ -10,10 +10,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::eventually;
 use serde_json::json;
 
 use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merge_patch, wait_for_object};
-use crate::waiting::eventually;
 use crate::{create_and_wait, create_cloud};
 
 /// A cloud's condition of this type, if its status has one.

@@ -6,13 +6,13 @@ use kube::api::{DeleteParams, DynamicObject, ListParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::{DEFINITION_POLICY, MesosCloud};
 use mesoscloud_operator::runtime::definitions;
+use mesoscloud_support::eventually;
 use serde_json::json;
 
 use crate::create_cloud;
 use crate::server::{ApiServer, PATIENCE, api, apply, cloud, create_namespace, manifest_objects};
-use crate::waiting::eventually;
 
-const RELEASED: &str = include_str!("../api_server/manifests-1897a50.yaml");
+const RELEASED: &str = include_str!("../contract/manifests/1897a50.yaml");
 const CURRENT: &str = include_str!("../../../manifests/operator/operator.yaml");
 
 /// `kubectl delete -k` deletes everything in the manifests. People repeat it, because it reports the refusal as an error.

@@ -104,8 +104,10 @@ async fn store(client: &Client, namespace: &str, objects: Vec<Value>) -> Vec<Dyn
 async fn apply(client: &Client, object: &DynamicObject, manager: &str) -> DynamicObject {
     let (api, name) = (api(client, object), object.name_any());
     let params = PatchParams::apply(manager).force();
-    let live = api.patch(&name, &params, &Patch::Apply(object)).await.unwrap();
-    let status = json!({"status": object.data["status"]});
+    // The status is written separately: it can have fields that an older API server refuses here, and drops there.
+    let mut object = object.clone();
+    let status = json!({"status": object.data.as_object_mut().unwrap().remove("status")});
+    let live = api.patch(&name, &params, &Patch::Apply(&object)).await.unwrap();
     if status["status"].is_null() {
         return live;
     }

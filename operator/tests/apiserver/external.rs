@@ -17,6 +17,8 @@ use kube::{Api, Client, ResourceExt};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_operator::apps;
 use mesoscloud_operator::runtime::events::Publisher;
+use mesoscloud_support::eventually;
+use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
@@ -25,8 +27,6 @@ use zookeeper_client as zk;
 use crate::conditions::condition;
 use crate::create_cloud;
 use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merge_patch, wait_for_object};
-use crate::waiting::eventually;
-use crate::zookeeper::ZooKeeper;
 
 /// `ann:open-sesame`, as HTTP has it.
 const LOGIN: &str = "Basic YW5uOm9wZW4tc2VzYW1l";

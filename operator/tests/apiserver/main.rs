@@ -1,8 +1,6 @@
 //! What the operator writes, and what the API server refuses, tested against a real API server without kubelets.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
-#[path = "../api_server/mod.rs"]
-mod api_server;
 mod chart;
 mod conditions;
 mod definition;
@@ -17,25 +15,20 @@ mod marathon_app;
 mod memory;
 mod new_rules;
 mod objects;
+mod quantities;
 mod refused;
 mod restricted;
 mod rights;
 mod server;
 mod slaves;
 mod users;
-#[allow(dead_code)] // other tests need the rest of it
-#[path = "../waiting/mod.rs"]
-mod waiting;
-#[allow(dead_code)] // other tests need the rest of it
-#[path = "../../../marathon/tests/marathon/harness/zookeeper.rs"]
-mod zookeeper;
 
 use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::eventually;
 use serde_json::Value;
 use server::{cloud, create_namespace, wait_for_object};
-use waiting::{eventually, free_port};
 
 async fn create_cloud(client: &Client, cloud: &MesosCloud) -> MesosCloud {
     Api::namespaced(client.clone(), &cloud.namespace().unwrap())

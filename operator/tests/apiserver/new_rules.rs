@@ -1,8 +1,9 @@
-//! What was stored before a rule existed keeps working: the operator can write its status.
+//! What was stored before a rule existed keeps working: the operator can write its status, or else says why not.
 
+use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::Api;
-use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::{Api, Client};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use serde_json::{Value, json};
 
@@ -29,6 +30,31 @@ fn without_rules(definition: &CustomResourceDefinition) -> CustomResourceDefinit
     let mut definition = json!(definition);
     remove(&mut definition);
     serde_json::from_value(definition).unwrap()
+}
+
+/// Whether the API server checks only what has changed when a status is written (kubernetes/kubernetes#129506).
+pub async fn writes_status_of_invalid_objects(client: &Client) -> bool {
+    let version = client.apiserver_version().await.unwrap();
+    version.minor.parse::<u32>().unwrap() >= 33
+}
+
+/// The notes of the warnings that the status of this object is refused.
+async fn refused_statuses(client: &Client, namespace: &str, name: &str) -> Vec<String> {
+    let selected = ListParams::default().fields(&format!("reason=StatusRefused,regarding.name={name}"));
+    let events = Api::<Event>::namespaced(client.clone(), namespace)
+        .list(&selected)
+        .await;
+    events
+        .unwrap()
+        .into_iter()
+        .filter_map(|event| event.note)
+        .collect()
+}
+
+/// Waits for a warning that the status of this object is refused, and returns its note.
+pub async fn wait_for_refused_status(client: &Client, namespace: &str, name: &str) -> String {
+    let find = async || refused_statuses(client, namespace, name).await.pop();
+    eventually(&format!("{name} has a warning"), PATIENCE, find).await
 }
 
 fn app(name: &str, app: Value) -> MarathonApp {
@@ -72,16 +98,23 @@ async fn the_status_of_what_new_rules_refuse_is_written() {
 
     let _operator = Operator::start(client.clone(), NAMESPACE).await;
     let clouds = Api::<MesosCloud>::namespaced(client.clone(), NAMESPACE);
+    if !writes_status_of_invalid_objects(&client).await {
+        let warning = wait_for_refused_status(&client, NAMESPACE, "blue").await;
+        assert!(warning.contains("spec.marathon.env"), "{warning}");
+        // The correction is accepted, and brings the status back.
+        merge_patch(&clouds, "blue", json!({"spec": {"marathon": {"env": null}}})).await;
+    }
     wait_for_object(clouds.clone(), "blue", "has a status", |cloud| {
-        cloud
-            .status
-            .as_ref()
-            .is_some_and(|status| status.observed_generation == Some(1))
+        let status = cloud.status.as_ref();
+        status.is_some_and(|status| status.observed_generation == cloud.metadata.generation)
     })
     .await;
     start_apps(&client, NAMESPACE);
-    for name in ["group", "web"] {
-        wait_for_object(apps.clone(), name, "waits for Marathon", says("NoMarathon")).await;
+    wait_for_object(apps.clone(), "web", "waits for Marathon", says("NoMarathon")).await;
+    if writes_status_of_invalid_objects(&client).await {
+        wait_for_object(apps.clone(), "group", "waits for Marathon", says("NoMarathon")).await;
+    } else {
+        wait_for_refused_status(&client, NAMESPACE, "group").await;
     }
 
     // Even if the status of one cannot be written, the others get theirs.
@@ -109,4 +142,7 @@ async fn the_status_of_what_new_rules_refuse_is_written() {
     )
     .await;
     wait_for_object(apps, "web", "is paused", says("Paused")).await;
+    // However often the operator has tried.
+    wait_for_refused_status(&client, NAMESPACE, "group").await;
+    assert_eq!(refused_statuses(&client, NAMESPACE, "group").await.len(), 1);
 }

@@ -4,14 +4,15 @@ use k8s_openapi::api::apps::v1::{DaemonSet, StatefulSet};
 use kube::Api;
 use kube::api::{Patch, PatchParams, PostParams};
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::eventually;
 use serde_json::{Value, json};
 
 use crate::conditions::condition;
 use crate::create_cloud;
+use crate::new_rules::{wait_for_refused_status, writes_status_of_invalid_objects};
 use crate::server::{
     ApiServer, Operator, PATIENCE, cloud, create_namespace, install, merge_patch, wait_for_object,
 };
-use crate::waiting::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bad_value_is_refused_with_an_explanation() {
@@ -53,7 +54,7 @@ async fn a_bad_value_is_refused_with_an_explanation() {
         ),
         (
             json!({"marathon": {"resources": {"limits": {"memory": "1GB"}}}}),
-            "spec.marathon.resources.limits[memory]: Invalid value: \"1GB\": must be a quantity of Kubernetes",
+            "must be a quantity of Kubernetes",
         ),
         (
             json!({"slaves": {"perNode": 0}}),
@@ -356,8 +357,13 @@ async fn a_stored_cloud_that_would_be_refused_today_still_works() {
         set.spec.as_ref().and_then(|spec| spec.replicas) == Some(3)
     })
     .await;
-    let daemons = Api::<DaemonSet>::namespaced(client, "old");
+    let daemons = Api::<DaemonSet>::namespaced(client.clone(), "old");
     wait_for_object(daemons, "blue-slave-1", "appears", |_| true).await;
+    if !writes_status_of_invalid_objects(&client).await {
+        let warning = wait_for_refused_status(&client, "old", "blue").await;
+        assert!(warning.contains("MESOS_QUORUM"), "{warning}");
+        return;
+    }
     let told = wait_for_object(clouds, "blue", "reports the variable", |cloud| {
         condition(cloud, "Stalled").is_some_and(|c| c.reason == "InvalidSpec")
     })

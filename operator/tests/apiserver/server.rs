@@ -2,14 +2,11 @@
 
 use std::fmt::Debug;
 use std::future::pending;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::Namespace;
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
-use kube::runtime::{WatchStreamExt as _, watcher};
+use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_operator::external::Estates;
@@ -19,58 +16,15 @@ use mesoscloud_operator::runtime::events::Publisher;
 use mesoscloud_operator::runtime::health::Liveness;
 use mesoscloud_operator::runtime::metrics::Metrics;
 use mesoscloud_operator::{apps, controller};
-use serde::Deserialize as _;
+pub use mesoscloud_support::api_server::{ApiServer, api, install, manifest_objects};
+use mesoscloud_support::wait;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use tokio::sync::{Mutex, oneshot};
-
-pub use crate::api_server::ApiServer;
+use tokio::sync::oneshot;
 
 /// Longest wait for anything. On a busy machine, the API server needs most of a minute for the largest objects.
 pub const PATIENCE: Duration = Duration::from_secs(120);
-
-impl ApiServer {
-    /// The API server of all tests. It starts with the first of them and ends with the last, so each test keeps to
-    /// namespaces of its own. Returns a client with all rights too.
-    pub async fn shared() -> (Arc<Self>, Client) {
-        static SHARED: Mutex<Weak<ApiServer>> = Mutex::const_new(Weak::new());
-        let mut shared = SHARED.lock().await;
-        if let Some(server) = shared.upgrade() {
-            let client = server.client().await;
-            return (server, client);
-        }
-        let server = Arc::new(Self::start().await);
-        let client = server.client().await;
-        *shared = Arc::downgrade(&server);
-        (server, client)
-    }
-
-    /// Starts an API server with this project's definitions installed, for a test that changes them.
-    pub async fn start() -> Self {
-        let server = Self::start_empty();
-        let client = server.client().await;
-        for definition in [mesoscloud_crds::definition(), mesoscloud_crds::app_definition()] {
-            install(&client, &definition).await;
-        }
-        server
-    }
-}
-
-/// Installs a definition, also in the place of another.
-pub async fn install(client: &Client, definition: &CustomResourceDefinition) {
-    let definitions = Api::<CustomResourceDefinition>::all(client.clone());
-    let (name, params) = (definition.name_any(), PatchParams::apply("test"));
-    definitions
-        .patch(&name, &params, &Patch::Apply(definition))
-        .await
-        .unwrap();
-    let established = kube::runtime::conditions::is_crd_established();
-    let established = kube::runtime::wait::await_condition(definitions, &name, established);
-    tokio::time::timeout(PATIENCE, established)
-        .await
-        .unwrap()
-        .unwrap();
-}
 
 /// A running operator. It ends when this is dropped.
 pub struct Operator {
@@ -151,22 +105,6 @@ pub async fn create_namespace(client: &Client, name: &str) {
         .unwrap();
 }
 
-/// The objects of a YAML manifest.
-pub fn manifest_objects(manifest: &str) -> impl Iterator<Item = DynamicObject> {
-    let documents = serde_yaml_ng::Deserializer::from_str(manifest);
-    documents.map(|document| DynamicObject::deserialize(document).unwrap())
-}
-
-/// Objects of the kind and in the namespace of this one.
-pub fn api(client: &Client, object: &DynamicObject) -> Api<DynamicObject> {
-    let kind = object.types.as_ref().unwrap().try_into().unwrap();
-    let resource = ApiResource::from_gvk(&kind);
-    match object.namespace() {
-        Some(namespace) => Api::namespaced_with(client.clone(), &namespace, &resource),
-        None => Api::all_with(client.clone(), &resource),
-    }
-}
-
 /// Applies an object of any kind.
 pub async fn apply(client: &Client, object: &DynamicObject) {
     api(client, object)
@@ -197,24 +135,9 @@ pub async fn wait_for_object<K>(
     mut condition: impl FnMut(&K) -> bool,
 ) -> K
 where
-    K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned + Send + 'static,
+    K: Resource + Clone + Debug + Serialize + DeserializeOwned + Send + 'static,
 {
-    let selected = watcher::Config::default().fields(&format!("metadata.name={name}"));
-    let mut objects = std::pin::pin!(watcher(api, selected).default_backoff().applied_objects());
-    let mut last = None;
-    let found = tokio::time::timeout(PATIENCE, async {
-        while let Some(event) = objects.next().await {
-            // After an error, for example because the version that it knows is too old, the watcher lists the objects again.
-            let Ok(object) = event else { continue };
-            if condition(&object) {
-                return Some(object);
-            }
-            last = Some(object);
-        }
-        None
-    });
-    match found.await {
-        Ok(Some(object)) => object,
-        _ => panic!("waited in vain until {name} {what}; last seen: {last:#?}"),
-    }
+    let find = |state: Option<&K>| state.filter(|object| condition(object)).cloned();
+    let found = wait::wait_for_object(api, name, what, PATIENCE, find).await;
+    found.unwrap_or_else(|error| panic!("{error}"))
 }

@@ -4,10 +4,10 @@ use k8s_openapi::api::rbac::v1::ClusterRoleBinding;
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::eventually;
 use serde_json::json;
 
 use crate::server::{ApiServer, PATIENCE, apply, cloud, create_namespace, manifest_objects};
-use crate::waiting::eventually;
 
 const MANIFEST: &str = include_str!("../../../manifests/operator/operator.yaml");
 /// Of these, the objects that are about users.

@@ -3,7 +3,6 @@
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
-mod commands;
 mod messages;
 mod rendered;
 
@@ -13,9 +12,8 @@ use std::path::Path;
 
 use clap::CommandFactory as _;
 use mesoscloud_operator::command::Cli;
+use mesoscloud_support::released::{assert_accepts_released, released};
 use serde_json::{Value, json};
-
-use self::commands::{assert_accepts_released, released};
 
 /// Fields whose content Kubernetes defines.
 const OF_KUBERNETES: [&str; 8] = [

@@ -4,6 +4,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use mesoscloud_support::zookeeper::{ZooKeeper, client_of};
 use rustix::process::Signal;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -11,7 +12,6 @@ use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 use zookeeper_client as zk;
 
-use crate::zookeeper::{ZooKeeper, client_of};
 use crate::{PATIENCE, eventually, send_signal};
 
 /// Address of the pod. Each test with a Marathon needs its own, because a Marathon and its guard listen at fixed ports.

@@ -17,17 +17,12 @@ mod proxy_secrets;
 mod proxy_silent_leader;
 mod slave_readiness;
 mod task_containers;
-#[path = "../waiting/mod.rs"]
-mod waiting;
 mod withdrawal;
-#[allow(dead_code)] // other tests need the rest of it
-#[path = "../../../marathon/tests/marathon/harness/zookeeper.rs"]
-mod zookeeper;
 
 use std::time::Duration;
 
+use mesoscloud_support::{eventually, free_port};
 use rustix::process::{Pid, Signal, kill_process};
-use waiting::{eventually, free_port};
 
 /// Longest wait for anything that a busy machine may delay.
 const PATIENCE: Duration = Duration::from_secs(20);

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use mesoscloud_sidecars::haproxy::{Following, Kind, Place};
+use mesoscloud_support::zookeeper::ZooKeeper;
 use tokio::time::{Instant, sleep};
 use zookeeper_client as zk;
 
 use crate::proxy_lab::client::{Client, assert_no_standby};
 use crate::proxy_lab::fakes::{Fake, Role};
 use crate::proxy_lab::{LEADER_UP_COMMANDS, Lab};
-use crate::zookeeper::ZooKeeper;
 use crate::{PATIENCE, eventually, free_port};
 
 /// What the members' nodes in ZooKeeper begin with: those of masters, and of Marathons up to 1.2 and since 1.3.

@@ -7,6 +7,7 @@ use mesoscloud_common::http::client_builder;
 use mesoscloud_crds::spec::Scheme;
 use mesoscloud_sidecars::haproxy::{Following, Foreign, Kind, Place};
 use mesoscloud_sidecars::proxy_agent::Secrets;
+use mesoscloud_support::zookeeper::ZooKeeper;
 use rustls::pki_types::PrivateKeyDer;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional};
@@ -19,7 +20,6 @@ use crate::proxy_lab::Lab;
 use crate::proxy_lab::client::{Client, assert_no_standby};
 use crate::proxy_lab::fakes::Role;
 use crate::proxy_secrets::mount;
-use crate::zookeeper::ZooKeeper;
 
 /// `Basic` with the login `ann:open-sesame`.
 const LOGIN: &str = "authorization: basic yw5uom9wzw4tc2vzyw1l\r\n";

@@ -2,9 +2,8 @@
 
 use mesoscloud_common::election::elected::Electorate;
 use mesoscloud_common::election::withdrawal::{Withdrawal, withdraw};
+use mesoscloud_support::zookeeper::ZooKeeper;
 use zookeeper_client as zk;
-
-use crate::zookeeper::ZooKeeper;
 
 /// While masters are added, the next leader needs the vote of the one that is restarting. It would wait a minute for that of the dead process.
 #[tokio::test]

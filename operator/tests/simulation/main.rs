@@ -30,6 +30,7 @@ mod schedule;
 
 use std::io::Write as _;
 use std::sync::LazyLock;
+use std::thread;
 
 use mesoscloud_common::cloud::component::Component;
 use operator::{Interruption, Simulation, UNDISTURBED};
@@ -229,38 +230,44 @@ const SPEC_CHANGES: [(&str, &[SpecChange]); 6] = [
 /// at every write if `PROPTEST_CASES` is set, which takes minutes, and otherwise at a sample of the writes.
 #[test]
 fn a_cloud_reaches_its_spec_though_a_write_is_interrupted() {
+    let creation = (("creation", &[][..]), Simulation::new());
+    let changes = SPEC_CHANGES.map(|change| (change, SETTLED.clone()));
+    // Each change has a thread, which a panic names.
+    thread::scope(|scope| {
+        for ((description, changes), start) in [creation].into_iter().chain(changes) {
+            let thread = thread::Builder::new().name(description.to_owned());
+            let interrupt = move || interrupt_writes(description, changes, &start);
+            thread.spawn_scoped(scope, interrupt).unwrap();
+        }
+    });
+}
+
+fn interrupt_writes(description: &str, changes: &[SpecChange], start: &Simulation) {
     const WRITES_PER_TRIAL: usize = 23;
     let step = if std::env::var_os("PROPTEST_CASES").is_some() {
         1
     } else {
         WRITES_PER_TRIAL
     };
-    let creation = (("creation", &[][..]), Simulation::new());
-    let changes = SPEC_CHANGES.map(|change| (change, SETTLED.clone()));
-    let mut trials = 0;
-    for ((description, changes), start) in [creation].into_iter().chain(changes) {
-        // Returns the interruption if it has not come yet.
-        let run = |interruption| {
-            let mut simulation = start.clone();
-            simulation.interruption = Some(interruption);
-            for change in changes {
-                simulation.change_spec(change);
-                simulation.settle();
-            }
+    // Returns the interruption if it has not come yet.
+    let run = |interruption| {
+        let mut simulation = start.clone();
+        simulation.interruption = Some(interruption);
+        for change in changes {
+            simulation.change_spec(change);
             simulation.settle();
-            simulation.interruption
-        };
-        // The countdown to an interruption that never comes shows how many writes there are.
-        let (remaining, _) = run((usize::MAX, Interruption::Killed)).unwrap();
-        for write in (0..usize::MAX - remaining).step_by(step) {
-            for interruption in [Interruption::Killed, Interruption::NoAnswer] {
-                println!("{description}: {interruption:?} at write {write}");
-                assert!(run((write, interruption)).is_none());
-                trials += 1;
-            }
+        }
+        simulation.settle();
+        simulation.interruption
+    };
+    // The countdown to an interruption that never comes shows how many writes there are.
+    let (remaining, _) = run((usize::MAX, Interruption::Killed)).unwrap();
+    for write in (0..usize::MAX - remaining).step_by(step) {
+        for interruption in [Interruption::Killed, Interruption::NoAnswer] {
+            println!("{description}: {interruption:?} at write {write}");
+            assert!(run((write, interruption)).is_none());
         }
     }
-    println!("{trials} interruptions");
 }
 
 #[test]

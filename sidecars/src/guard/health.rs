@@ -200,11 +200,11 @@ mod tests {
     use std::future::pending;
 
     use axum::http::Uri;
+    use mesoscloud_support::released::assert_has_monitored;
     use tokio::sync::watch;
 
     use super::*;
     use crate::guard::election_nodes::Announced;
-    use crate::monitored::assert_has_monitored;
 
     #[tokio::test]
     async fn a_busy_master_is_ready() {

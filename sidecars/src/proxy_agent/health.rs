@@ -283,7 +283,7 @@ pub async fn serve(address: SocketAddr, agent: Arc<Status>) -> std::io::Result<(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::monitored::assert_has_monitored;
+    use mesoscloud_support::released::assert_has_monitored;
 
     #[test]
     fn every_metric_of_the_agent_that_is_monitored_exists() {

@@ -11,13 +11,13 @@ use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use axum::{Json, Router};
+use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::process::Command;
 
 use super::forwarding::ApiServer;
-use super::zookeeper::ZooKeeper;
 use crate::cluster::{command, kubeconfig};
 
 pub const CLOUDS: &str = "/apis/mesoscloud.io/v1alpha1/namespaces/estate/mesosclouds";

@@ -4,13 +4,13 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use mesoscloud_support::eventually;
+use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::json;
 use tokio::process::{Child, Command};
 use zookeeper_client::{Acls, Client};
 
 use super::cluster::{Cluster, cloud};
-use super::waiting::eventually;
-use super::zookeeper::ZooKeeper;
 use super::{PATIENCE, content, create, remove};
 use crate::{printed, told};
 

@@ -3,12 +3,6 @@
 mod cluster;
 mod forwarding;
 mod large;
-#[allow(dead_code)] // other tests need the rest of it
-#[path = "../../../../operator/tests/waiting/mod.rs"]
-mod waiting;
-#[allow(dead_code)] // other tests need the rest of it
-#[path = "../../../../marathon/tests/marathon/harness/zookeeper.rs"]
-mod zookeeper;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -22,14 +16,14 @@ use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use mesoscloud_support::eventually;
+use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::time::sleep;
 use zookeeper_client::{Acls, Client, CreateMode};
 
 use self::cluster::{APPS, CLOUDS, Cluster, SETS, cloud, marathon_app, merge};
-use self::waiting::{eventually, free_port};
-use self::zookeeper::ZooKeeper;
 use crate::{printed, told};
 
 const MARATHON: &str = "/marathon/my_marathon";

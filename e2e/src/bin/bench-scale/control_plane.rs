@@ -1,18 +1,17 @@
 //! Kubernetes without nodes: the real API server, etcd and the controllers that create pods, and a ZooKeeper for all clouds.
 
 use std::fs::File;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use k8s_openapi::api::core::v1::Node;
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{Patch, PatchParams, PostParams};
-use kube::config::{KubeConfigOptions, Kubeconfig};
-use kube::runtime::wait::{await_condition, conditions};
-use kube::{Api, Client, Config, ResourceExt as _};
+use kube::{Api, Client};
 use mesoscloud_e2e::{Cluster, Context as _, Result};
+use mesoscloud_support::api_server::ApiServer;
+use mesoscloud_support::zookeeper::{Settings, ZooKeeper};
 use serde_json::json;
-use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 
 use crate::operator::Operator;
@@ -22,7 +21,9 @@ pub struct ControlPlane {
     /// A client with the rights of an administrator.
     pub cluster: Cluster,
     folder: PathBuf,
-    _programs: [Child; 3],
+    _controllers: Child,
+    _zookeeper: ZooKeeper,
+    api_server: ApiServer,
 }
 
 /// How many requests the operator has sent.
@@ -35,22 +36,16 @@ pub struct Requests {
 impl ControlPlane {
     /// Starts an empty control plane, with its files in a folder of this name below `target/bench-scale`.
     pub async fn start(name: &str) -> Result<Self> {
-        let e2e = Path::new(env!("CARGO_MANIFEST_DIR"));
-        let folder = e2e.join("../target/bench-scale").join(name);
-        let mut api_server = Command::new(e2e.join("testbed/apiserver"))
-            .args(["run".as_ref(), folder.as_os_str()])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()?;
-        let stdout = api_server.stdout.take().context("it has an output")?;
-        let line = BufReader::new(stdout).lines().next_line().await?;
-        line.context("the API server does not start")?;
-
-        let kubeconfig = Kubeconfig::read_from(folder.join("kubeconfig"))?;
-        let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
-        let client = Client::try_from(config)?;
-        prepare(&client).await?;
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../target/bench-scale")
+            .join(name);
+        std::fs::create_dir_all(&folder)?;
+        let api_server = ApiServer::start().await;
+        for file in ["kubeconfig", "operator.kubeconfig"] {
+            std::fs::copy(api_server.file(file), folder.join(file))?;
+        }
+        let client = api_server.client().await;
+        create_node(&client).await?;
         let controllers = [
             "--kubeconfig=kubeconfig",
             "--controllers=statefulset-controller,deployment-controller,replicaset-controller,daemonset-controller",
@@ -59,21 +54,18 @@ impl ControlPlane {
             "--kube-api-burst=2000",
             "--concurrent-statefulset-syncs=20",
         ];
-        // Port, folder, length of a tick, and as many connections as somebody wants.
-        let zookeeper = [
-            "org.apache.zookeeper.server.ZooKeeperServerMain",
-            "2181",
-            "zookeeper",
-            "500",
-            "0",
-        ];
+        // Every Service of every cloud leads here.
+        let zookeeper = ZooKeeper::start_with(Settings {
+            version: "3.9.3",
+            address: (Ipv4Addr::UNSPECIFIED, 2181).into(),
+            max_session_timeout_ms: 10_000,
+            heap_mib: 2048,
+        });
         Ok(Self {
             cluster: Cluster { client },
-            _programs: [
-                api_server,
-                start_program("kube-controller-manager", &controllers, &folder)?,
-                start_program("java", &zookeeper, &folder)?,
-            ],
+            _controllers: start_program("kube-controller-manager", &controllers, &folder)?,
+            _zookeeper: zookeeper.await,
+            api_server,
             folder,
         })
     }
@@ -86,7 +78,7 @@ impl ControlPlane {
 
     /// The requests that the operator has sent until now, by the audit log of the API server.
     pub fn requests(&self) -> Result<Requests> {
-        let log = std::fs::read_to_string(self.folder.join("audit.log"))?;
+        let log = std::fs::read_to_string(self.api_server.file("audit.log"))?;
         let count = |verb: &str| log.matches(&format!(r#""verb":"{verb}""#)).count();
         let (all, lists) = (log.lines().count(), count("list"));
         let writes = all - lists - count("get") - count("watch");
@@ -109,14 +101,8 @@ fn start_program(program: &str, arguments: &[&str], folder: &Path) -> Result<Chi
     command.kill_on_drop(true).spawn().context(program)
 }
 
-/// Installs the definitions, and creates the node that the slaves run on.
-async fn prepare(client: &Client) -> Result {
-    let definitions = Api::<CustomResourceDefinition>::all(client.clone());
-    for definition in [mesoscloud_crds::definition(), mesoscloud_crds::app_definition()] {
-        definitions.create(&PostParams::default(), &definition).await?;
-        let is_established = conditions::is_crd_established();
-        await_condition(definitions.clone(), &definition.name_any(), is_established).await?;
-    }
+/// Creates the node that the slaves run on.
+async fn create_node(client: &Client) -> Result {
     let nodes = Api::<Node>::all(client.clone());
     let node = json!({
         "metadata": {"name": "node", "labels": {"kubernetes.io/os": "linux", "kubernetes.io/hostname": "node"}},

@@ -7,7 +7,7 @@ FROM rust:1.95-bookworm
 # apt's lists stay: they tell the testbed which mirror of Debian to read.
 RUN apt-get update \
  && apt-get install -y --no-install-recommends \
-    chromium curl default-jre-headless g++ iproute2 jq libevent-dev make maven openssl procps python3-pip
+    chromium curl default-jre-headless g++ iproute2 jq libevent-dev make maven npm openssl procps python3-pip shellcheck
 # rustup brings what this file names.
 COPY rust-toolchain.toml /
 RUN cargo clippy --version && cargo fmt --version

@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::{eventually, seconds};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{packages, python};
-use crate::harness::mesos::Mesos;
-use crate::harness::{eventually, seconds};
 
 struct Dcos {
     packages: PathBuf,

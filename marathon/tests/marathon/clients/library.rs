@@ -1,7 +1,7 @@
 //! The library `marathon` from PyPI.
 
 use super::{FOLDER, packages, python};
-use crate::harness::mesos::Mesos;
+use mesoscloud_support::mesos::Mesos;
 
 #[tokio::test]
 async fn the_library_from_pypi_manages_apps() {

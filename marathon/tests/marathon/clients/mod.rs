@@ -11,10 +11,7 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/marathon/client
 
 /// The folder of a program, which the testbed downloads or builds. That takes all processors, so it comes before Mesos starts.
 fn client(arguments: &[&str]) -> PathBuf {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testbed/client");
-    let output = Command::new(script).args(arguments).output().expect(script);
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).unwrap().trim().into()
+    mesoscloud_support::testbed::install("client", arguments)
 }
 
 /// The packages that a file in this folder lists.

@@ -1,10 +1,10 @@
 //! Traefik 2, which reads its routes from Marathon.
 
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::{Program, eventually, free_port, http, seconds};
 use serde_json::json;
 
 use super::client;
-use crate::harness::mesos::Mesos;
-use crate::harness::{Program, eventually, free_port, http, seconds};
 
 #[tokio::test]
 #[ignore = "Traefik takes minutes to build, so `make soak` runs it"]

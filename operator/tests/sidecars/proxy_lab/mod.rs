@@ -14,6 +14,7 @@ use mesoscloud_sidecars::haproxy::{
     ADMIN_PORT, Access, Following, Foreign, HOLD_PORT, Kind, LISTENERS_SOCKET, RUN_DIR, Server, config,
 };
 use mesoscloud_sidecars::proxy_agent::{Agent, Desired, Hold, Secrets, Status, keep_listeners};
+use mesoscloud_support::wait::poll;
 
 use crate::{PATIENCE, free_port};
 use fakes::{Fake, Role};
@@ -25,7 +26,7 @@ use tokio::net::{TcpListener, UnixStream};
 use tokio::process::{Child, Command};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 /// Metric that counts how often the agent has set a new leader up in HAProxy.
 pub const LEADER_UP_COMMANDS: &str = "mesoscloud_proxy_applied_seconds_count{cause=\"Leader\"} ";
@@ -348,16 +349,10 @@ impl Lab {
     }
 
     pub async fn wait_until(&self, what: &str, condition: impl AsyncFn(&Self) -> bool) {
-        let begun = Instant::now();
-        while !condition(self).await {
-            if begun.elapsed() > PATIENCE {
-                let log = std::fs::read_to_string(self.dir.path().join("haproxy.log")).unwrap_or_default();
-                panic!(
-                    "waited {PATIENCE:?} in vain until {what}\n{}\n{log}",
-                    self.status.metrics()
-                );
-            }
-            sleep(Duration::from_millis(5)).await;
+        let look = async || condition(self).await.then_some(()).ok_or_else(String::new);
+        if let Err(error) = poll(what, PATIENCE, Duration::from_millis(5), look).await {
+            let log = std::fs::read_to_string(self.dir.path().join("haproxy.log")).unwrap_or_default();
+            panic!("{error}\n{}\n{log}", self.status.metrics());
         }
     }
 }

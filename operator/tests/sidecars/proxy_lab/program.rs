@@ -18,18 +18,7 @@ fn find() -> PathBuf {
     {
         return found;
     }
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/testbed/haproxy");
-    let output = Command::new(&script).output();
-    match output {
-        Ok(output) if output.status.success() => {
-            PathBuf::from(String::from_utf8(output.stdout).unwrap().trim())
-        }
-        failed => panic!(
-            "these tests need HAProxy 3.0 or newer (older ones do not tell whether a reload succeeded): install it, \
-            or name it in HAPROXY; {} could not bring one: {failed:?}",
-            script.display()
-        ),
-    }
+    mesoscloud_support::testbed::install("haproxy", &[])
 }
 
 /// Major and minor version, or `None` if the program cannot be run.

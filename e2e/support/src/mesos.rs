@@ -4,15 +4,18 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Arc, Mutex, Once, OnceLock, Weak};
+use std::sync::{Arc, LazyLock, Mutex, Once, Weak};
 
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::time::timeout;
 
-use super::marathon::Site;
-use super::zookeeper::ZooKeeper;
-use super::{Program, eventually, free_port, http, seconds};
+use crate::marathon::Site;
+use crate::zookeeper::ZooKeeper;
+use crate::{Program, eventually, free_port, http, seconds, testbed};
+
+/// The version of [`Master`] and [`Agent`].
+const VERSION: &str = "1.11.0";
 
 /// A path under which only the masters of one test are found.
 pub fn new_path() -> String {
@@ -20,15 +23,32 @@ pub fn new_path() -> String {
     format!("/mesos/{}", NEXT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// The folder with `mesos-master`, `mesos-agent` and what they need.
-fn folder() -> &'static PathBuf {
-    static FOLDER: OnceLock<PathBuf> = OnceLock::new();
-    FOLDER.get_or_init(|| {
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testbed/mesos");
-        let output = Command::new(script).arg("1.11.0").output().expect(script);
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).unwrap().trim().into()
-    })
+/// The directory with `mesos-master`, `mesos-agent` and their libraries.
+pub fn programs(version: &str) -> PathBuf {
+    testbed::install("mesos", &[version])
+}
+
+/// The variables by which a master or an agent knows its address and its work directory.
+pub fn environment(port: u16, work_dir: &Path) -> [(&'static str, String); 5] {
+    [
+        ("PATH", "/usr/bin:/bin".to_owned()),
+        ("MESOS_IP", "127.0.0.1".to_owned()),
+        ("MESOS_HOSTNAME", "127.0.0.1".to_owned()),
+        ("MESOS_PORT", port.to_string()),
+        ("MESOS_WORK_DIR", work_dir.display().to_string()),
+    ]
+}
+
+/// Starts a master or an agent from the [`programs`] of any version. `more` are further settings.
+pub fn launch(program: &Path, port: u16, work_dir: &Path, more: &[(&str, &str)]) -> Program {
+    let environment = environment(port, work_dir);
+    let settings = environment.iter().map(|(name, value)| (*name, value.as_str()));
+    Program::start(program, &settings.chain(more.iter().copied()).collect::<Vec<_>>())
+}
+
+fn program(name: &str) -> PathBuf {
+    static PROGRAMS: LazyLock<PathBuf> = LazyLock::new(|| programs(VERSION));
+    PROGRAMS.join(name)
 }
 
 /// Puts what an agent starts into `launcher`: the containerizer of Mesos, and the executors and the fetcher of this
@@ -48,41 +68,34 @@ fn fill_launcher(launcher: &Path) {
         }
         assert!(build.status().unwrap().success(), "the executors are built");
     });
-    let executors = Path::new(env!("CARGO_BIN_EXE_mesoscloud-marathon")).with_file_name("mesos-executors");
+    let executors = testbed::built("mesos-executors");
     std::fs::create_dir(launcher).unwrap();
-    for (name, program) in [
-        ("mesos-containerizer", &folder().join("mesos-containerizer")),
+    for (name, target) in [
+        ("mesos-containerizer", &program("mesos-containerizer")),
         ("mesos-executor", &executors),
         ("mesos-fetcher", &executors),
     ] {
-        symlink(program, launcher.join(name)).unwrap();
+        symlink(target, launcher.join(name)).unwrap();
     }
 }
 
-/// Starts a program of Mesos that has a folder of its own.
-fn start(name: &str, port: u16, folder_of_it: &TempDir, more: &[(&str, &str)]) -> Program {
-    let (port, work) = (port.to_string(), folder_of_it.path().join("work"));
-    let settings: [(&str, &str); 5] = [
-        ("PATH", "/usr/bin:/bin"),
-        ("MESOS_IP", "127.0.0.1"),
-        ("MESOS_HOSTNAME", "127.0.0.1"),
-        ("MESOS_PORT", &port),
-        ("MESOS_WORK_DIR", work.to_str().unwrap()),
-    ];
-    Program::start(folder().join(name), &[settings.as_slice(), more].concat())
+fn start(name: &str, port: u16, directory: &TempDir, more: &[(&str, &str)]) -> Program {
+    launch(&program(name), port, &directory.path().join("work"), more)
 }
 
+/// A running master.
 pub struct Master {
+    /// Its HTTP port.
     pub port: u16,
     settings: Vec<(String, String)>,
     program: Mutex<Program>,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Master {
     /// Starts one of `2 * quorum - 1` masters. `more` are further settings.
     pub fn start(url: &str, quorum: &str, more: &[(&str, &str)]) -> Self {
-        let (port, folder) = (free_port(), TempDir::new().unwrap());
+        let (port, directory) = (free_port(), TempDir::new().unwrap());
         let settings = [
             ("MESOS_ZK", url),
             ("MESOS_QUORUM", quorum),
@@ -95,7 +108,7 @@ impl Master {
             ("MESOS_OFFER_TIMEOUT", "5secs"),
         ];
         let settings = [settings.as_slice(), more].concat();
-        let program = start("mesos-master", port, &folder, &settings);
+        let program = start("mesos-master", port, &directory, &settings);
         let settings = settings.into_iter();
         Self {
             port,
@@ -103,7 +116,7 @@ impl Master {
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))
                 .collect(),
             program: Mutex::new(program),
-            folder,
+            directory,
         }
     }
 
@@ -115,7 +128,7 @@ impl Master {
             let settings: Vec<_> = settings
                 .map(|(name, value)| (name.as_str(), value.as_str()))
                 .collect();
-            *program = start("mesos-master", self.port, &self.folder, &settings);
+            *program = start("mesos-master", self.port, &self.directory, &settings);
         }
     }
 
@@ -152,14 +165,15 @@ pub async fn wait_for_leader(masters: &[Master]) -> u16 {
 /// An agent with the Mesos containerizer. Its tasks end with it.
 pub struct Agent {
     program: Program,
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 impl Agent {
+    /// Starts an agent of the masters at this ZooKeeper URL.
     pub fn start(url: &str) -> Self {
-        let folder = TempDir::new().unwrap();
-        let path = |name: &str| folder.path().join(name).display().to_string();
-        fill_launcher(&folder.path().join("launcher"));
+        let directory = TempDir::new().unwrap();
+        let path = |name: &str| directory.path().join(name).display().to_string();
+        fill_launcher(&directory.path().join("launcher"));
         let settings: [(&str, &str); 9] = [
             ("MESOS_MASTER", url),
             (
@@ -175,13 +189,11 @@ impl Agent {
             ("MESOS_DOCKER_KILL_ORPHANS", "false"),
         ];
         Self {
-            program: start("mesos-agent", free_port(), &folder, &settings),
-            _folder: folder,
+            program: start("mesos-agent", free_port(), &directory, &settings),
+            _directory: directory,
         }
     }
-}
 
-impl Agent {
     /// Keeps the agent from answering, or lets it answer again. Its tasks run on.
     pub fn hang(&self, hangs: bool) {
         self.program.send_signal(if hangs { "STOP" } else { "CONT" });
@@ -200,8 +212,11 @@ impl Drop for Agent {
 /// A ZooKeeper, a master and an agent.
 pub struct Mesos {
     _agent: Agent,
+    /// The only master.
     pub master: Master,
+    /// The master's path in ZooKeeper.
     pub path: String,
+    /// The ZooKeeper of the master and of all Marathons.
     pub zookeeper: ZooKeeper,
 }
 

@@ -1,11 +1,4 @@
-//! Runs Marathon, and a real ZooKeeper and Mesos.
-
-pub mod http;
-pub mod marathon;
-pub mod mesos;
-#[path = "../../../../operator/tests/waiting/mod.rs"]
-mod waiting;
-pub mod zookeeper;
+//! A child process with its log.
 
 use std::fs::File;
 use std::path::Path;
@@ -14,23 +7,19 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-pub use waiting::{eventually, free_port};
-
-pub const fn seconds(count: u64) -> Duration {
-    Duration::from_secs(count)
-}
+use crate::wait::seconds;
 
 /// One run of a program; killed when dropped.
 pub struct Program {
     child: Child,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Program {
-    /// `settings` are its whole environment.
+    /// Starts a program with `settings` as its whole environment.
     pub fn start(program: impl AsRef<Path>, settings: &[(&str, &str)]) -> Self {
-        let folder = TempDir::new().unwrap();
-        let log = File::create(folder.path().join("log")).unwrap();
+        let directory = TempDir::new().unwrap();
+        let log = File::create(directory.path().join("log")).unwrap();
         let child = Command::new(program.as_ref())
             .env_clear()
             .envs(settings.iter().copied())
@@ -39,9 +28,10 @@ impl Program {
             .stderr(log)
             .spawn()
             .unwrap();
-        Self { child, folder }
+        Self { child, directory }
     }
 
+    /// Sends it a signal, such as `KILL`.
     pub fn send_signal(&self, name: &str) {
         let process = self.child.id().to_string();
         let sent = Command::new("/bin/kill").args(["-s", name, &process]).status();
@@ -49,7 +39,6 @@ impl Program {
     }
 
     /// The most memory that it has used so far, in megabytes.
-    #[allow(dead_code, reason = "only the benchmark asks for it")]
     pub fn memory(&self) -> f64 {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
         let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
@@ -59,9 +48,10 @@ impl Program {
 
     /// What it has written so far.
     pub fn log(&self) -> String {
-        std::fs::read_to_string(self.folder.path().join("log")).unwrap()
+        std::fs::read_to_string(self.directory.path().join("log")).unwrap()
     }
 
+    /// Whether it has exited or was killed.
     pub fn has_ended(&mut self) -> bool {
         self.child.try_wait().unwrap().is_some()
     }

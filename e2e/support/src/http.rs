@@ -8,24 +8,30 @@ use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use serde_json::Value;
 
+/// A complete response.
 #[derive(Debug)]
 pub struct Reply {
+    /// The status code.
     pub status: u16,
+    /// The headers.
     pub headers: HeaderMap,
+    /// The body as text.
     pub body: String,
 }
 
 impl Reply {
+    /// The body as JSON. Panics if it is not.
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
+    /// The value of a header.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
     }
 }
 
-/// Sends a request, and returns the answer before its body has ended.
+/// Sends a request, and returns the response before its body has ended.
 pub async fn open(
     method: &str,
     port: u16,
@@ -39,10 +45,11 @@ pub async fn open(
         request = request.header(*name, *value);
     }
     let client = Client::builder(TokioExecutor::new()).build_http();
-    let answer = client.request(request.body(Body::from(body.to_owned())).unwrap());
-    answer.await.map_err(|error| error.to_string())
+    let response = client.request(request.body(Body::from(body.to_owned())).unwrap());
+    response.await.map_err(|error| error.to_string())
 }
 
+/// Sends a request to this port of 127.0.0.1, and reads the whole response.
 pub async fn send(
     method: &str,
     port: u16,
@@ -59,6 +66,7 @@ pub async fn send(
     })
 }
 
+/// Fetches a path from this port of 127.0.0.1.
 pub async fn get(port: u16, path: &str) -> Result<Reply, String> {
     send("GET", port, path, &[], "").await
 }

@@ -1,9 +1,12 @@
-//! Compares a program's command line with that of the first release.
+//! Compares a program's command line and metrics with those of the first release.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Arg, Command};
+use regex::Regex;
 use serde::de::DeserializeOwned;
+
+const RELEASED: &str = include_str!("../../../operator/tests/contract/released.yaml");
 
 /// By command: its arguments, and the variables, defaults and values of each.
 type Offers = BTreeMap<String, BTreeSet<String>>;
@@ -13,7 +16,7 @@ const REQUIRED: &str = " is required";
 
 /// A section of `released.yaml`.
 pub fn released<T: DeserializeOwned>(section: &str) -> T {
-    let all: serde_yaml_ng::Value = serde_yaml_ng::from_str(include_str!("released.yaml")).unwrap();
+    let all: serde_yaml_ng::Value = serde_yaml_ng::from_str(RELEASED).unwrap();
     serde_yaml_ng::from_value(all[section].clone()).unwrap()
 }
 
@@ -63,4 +66,25 @@ fn offers_of(argument: &Arg) -> Vec<String> {
     }
     offers.extend(argument.is_required_set().then(|| format!("{name}{REQUIRED}")));
     offers
+}
+
+/// Asserts that these metrics include all of a program's own that the chart's alerts and dashboard use,
+/// and those of the first release.
+pub fn assert_has_monitored(metrics: &str, is_own: impl Fn(&str) -> bool) {
+    let texts = [
+        include_str!("../../../charts/mesoscloud/alerts.yaml"),
+        include_str!("../../../charts/mesoscloud/dashboard.json"),
+        RELEASED,
+    ];
+    let names = Regex::new(r"\bmesoscloud_[a-z_]+").unwrap();
+    let names = texts.iter().flat_map(|text| names.find_iter(text));
+    let names: Vec<_> = names
+        .map(|name| name.as_str())
+        .filter(|name| is_own(name))
+        .collect();
+    assert!(names.len() >= 4, "{names:?}");
+    for name in names {
+        let exists = metrics.contains(&format!("\n{name} ")) || metrics.contains(&format!("\n{name}{{"));
+        assert!(exists, "{name} is missing in {metrics}");
+    }
 }

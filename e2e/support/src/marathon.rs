@@ -1,18 +1,19 @@
-//! Starts Marathons and asks them.
+//! MesosCloud's own Marathon, as a running program.
 
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use serde_json::{Value, json};
 use zookeeper_client as zk;
 
-use super::zookeeper::ZooKeeper;
-use super::{Program, eventually, free_port, http, seconds};
+use crate::zookeeper::ZooKeeper;
+use crate::{Program, eventually, free_port, http, seconds, testbed};
 
 /// The Marathons of one test, which elect their leader.
 pub struct Site {
     zk: String,
     masters: String,
     path: String,
+    /// A session with their ZooKeeper.
     pub client: zk::Client,
 }
 
@@ -34,6 +35,7 @@ impl Site {
         format!("{}/{name}", self.path)
     }
 
+    /// Starts a Marathon on a free port.
     pub fn start(&self) -> Marathon {
         self.start_at(free_port(), &[])
     }
@@ -50,7 +52,7 @@ impl Site {
             ("MARATHON_MIN_REVIVE_OFFERS_INTERVAL", "100"),
         ];
         let settings = [settings.as_slice(), more].concat();
-        let program = Program::start(env!("CARGO_BIN_EXE_mesoscloud-marathon"), &settings);
+        let program = Program::start(testbed::built("mesoscloud-marathon"), &settings);
         Marathon { port, program }
     }
 
@@ -100,12 +102,16 @@ impl Site {
     }
 }
 
+/// A running Marathon.
 pub struct Marathon {
+    /// Its HTTP port.
     pub port: u16,
+    /// Its process.
     pub program: Program,
 }
 
 impl Marathon {
+    /// Its address, as `/v2/leader` reports it.
     pub fn address(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
