@@ -100,7 +100,8 @@ addon_programs() {
     fi
 }
 
-# One module, so that Kubernetes' client libraries are compiled once for all three.
+# One module, so that Kubernetes' client libraries are compiled once for all three. Without the line `go`, it would read thousands of
+# modules that none of them needs.
 make_addons() {
     local part
     part=$(realpath "$1")
@@ -110,6 +111,7 @@ make_addons() {
     echo 'package main; import "github.com/coredns/coredns/coremain"; func main() { coremain.Run() }' >coredns/main.go
     cat >go.mod <<END
 module mesoscloud.io/testbed/addons
+go 1.25.0
 require github.com/coredns/coredns $COREDNS_VERSION
 require github.com/rancher/local-path-provisioner $LOCAL_PATH_PROVISIONER_VERSION
 require sigs.k8s.io/kube-network-policies $NETWORK_POLICIES_VERSION
