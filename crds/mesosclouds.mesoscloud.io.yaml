@@ -327,7 +327,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -338,7 +338,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -608,7 +608,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -619,7 +619,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -1019,7 +1019,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -1030,7 +1030,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -1504,7 +1504,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -1515,7 +1515,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -1869,7 +1869,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object
@@ -1880,7 +1880,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
-                            rule: type(self) in [int] || isQuantity(self)
+                            rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
                         type: object

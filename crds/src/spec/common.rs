@@ -165,10 +165,11 @@ pub(super) fn checked_quantities(schema: &mut Schema) {
     for field in ["limits", "requests"] {
         if let Some(Value::Object(quantities)) = schema.pointer_mut(&format!("/properties/{field}")) {
             quantities.insert("maxProperties".to_owned(), json!(16));
-            // Before 1.34, the API server estimates the cost as if an int-or-string were as long as a whole request. Its budget
-            // allows one pass over the value; `string(self)` and `type(self) == int` would each count as a second one.
+            // "A quantity, or not a string". Before 1.34, the API server estimates the cost as if an int-or-string were as long
+            // as a whole request. Its budget allows one pass over the value, and `string(self)` or `==` would count as a second.
+            // `type(self)` is missing in the implementation of CEL that `render` uses.
             let rule = json!({
-                "rule": "type(self) in [int] || isQuantity(self)",
+                "rule": "isQuantity(self) || !('%s'.format([self]) in [self])",
                 "message": "must be a quantity of Kubernetes, such as 500m, 2 or 1Gi",
             });
             quantities["additionalProperties"]["maxLength"] = json!(32);
