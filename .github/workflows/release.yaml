@@ -45,5 +45,5 @@ jobs:
           sha256sum -- * >../SHA256SUMS
           mv ../SHA256SUMS .
           cosign sign-blob --yes --bundle SHA256SUMS.bundle SHA256SUMS
-          gh release create "$VERSION" --repo "${{ github.repository }}" --verify-tag --generate-notes *
+          gh release create "$VERSION" --repo "${{ github.repository }}" --verify-tag --generate-notes -- *
         env: {GH_TOKEN: "${{ github.token }}"}

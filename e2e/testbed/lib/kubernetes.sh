@@ -103,7 +103,8 @@ addon_programs() {
 # One module, so that Kubernetes' client libraries are compiled once for all three. Without the line `go`, it would read thousands of
 # modules that none of them needs.
 make_addons() {
-    local part
+    # They are idle most of the time, so only the standard library is optimised, which saves a sixth of the time.
+    local part flags=("-gcflags=all=-dwarf=false -l -c=1 -N" "-gcflags=std=-dwarf=false -l -c=1")
     part=$(realpath "$1")
     mkdir -p "$part/source/coredns"
     cd "$part/source"
@@ -116,9 +117,9 @@ require github.com/coredns/coredns $COREDNS_VERSION
 require github.com/rancher/local-path-provisioner $LOCAL_PATH_PROVISIONER_VERSION
 require sigs.k8s.io/kube-network-policies $NETWORK_POLICIES_VERSION
 END
-    go_build "" "$part/" ./coredns sigs.k8s.io/kube-network-policies/cmd
+    go_build "" "$part/" "${flags[@]}" ./coredns sigs.k8s.io/kube-network-policies/cmd
     # Separately, because it imports a library under a name that differs only in case.
-    go_build "" "$part/" github.com/rancher/local-path-provisioner
+    go_build "" "$part/" "${flags[@]}" github.com/rancher/local-path-provisioner
     cd "$part"
     mv cmd kube-network-policies
     rm -rf source

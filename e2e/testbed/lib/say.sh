@@ -23,7 +23,7 @@ report_progress() {
     until read -r -t "$PROGRESS_INTERVAL" || (($? <= 128)); do
         # A progress bar ends its lines with a carriage return.
         line=$(tail -c 2000 "$2" | tr '\r' '\n' | sed -E 's/\x1b\[[0-9;]*[A-Za-z]//g; s/\[[=> ]+\] //; s/^ +| +$//g; /^$/d' | tail -n 1)
-        say "$1, $((SECONDS - began)) s so far: ${line:0:100}"
+        say "$1, $((SECONDS - began)) s so far${line:+: ${line:0:100}}"
     done
 }
 
