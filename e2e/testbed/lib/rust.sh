@@ -53,10 +53,9 @@ link_statically() {
     step "build $4 ($1)" cargo_with_progress rustc --profile "$1" -p "$2" "$3" "$4" -- -C target-feature=+crt-static
 }
 
-# Without a terminal, cargo would not count the crates that are left. Huge pages save the compiler about a tenth of its time.
+# Without a terminal, cargo would not count the crates that are left.
 cargo_with_progress() {
-    CARGO_TERM_PROGRESS_WHEN=always CARGO_TERM_PROGRESS_WIDTH=100 MALLOC_CONF=thp:always,metadata_thp:always \
-        in_repository cargo "$@"
+    CARGO_TERM_PROGRESS_WHEN=always CARGO_TERM_PROGRESS_WIDTH=100 in_repository cargo "$@"
 }
 
 in_repository() {
