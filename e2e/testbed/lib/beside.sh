@@ -6,18 +6,21 @@
 
 BESIDE=()
 trap end_beside EXIT
-# What failed has said why.
-trap 'exit 1' USR1
 
 # Each in a process group of its own, so that it can be ended with all that it started.
 beside() {
     local status
     status=$(mktemp -t mesoscloud-beside.XXXXXX)
+    # What failed has said why.
+    trap 'exit 1' USR1
     set -m
     {
         # shellcheck disable=SC2064 # this very file, whatever a function that fails calls its own variables
-        trap "leave_status \$? '$status'" EXIT
+        trap "leave_status 1 '$status'" EXIT
         "$@"
+        # Only now: after a signal, the trap would see the status 0 of the last command that ended.
+        trap - EXIT
+        leave_status 0 "$status"
     } &
     set +m
     BESIDE+=("$! $status")
@@ -25,7 +28,7 @@ beside() {
 
 leave_status() {
     echo "$1" >"$2"
-    (($1 == 0)) || kill -USR1 $$
+    (($1 == 0)) || kill -USR1 $$ 2>/dev/null
 }
 
 # attended COMMAND… runs it in the foreground. Bash sees to signals only while it waits, so it waits for a child; that one
@@ -65,6 +68,8 @@ wait_beside() {
 # Whatever still runs is ended; the number of what has ended may be somebody else's by now.
 end_beside() {
     local job
+    # The jobs that are ended here must not interrupt this.
+    trap : USR1
     # What is attended, too, is a job of this shell.
     for job in $(jobs -pr); do
         kill -- "-$job" 2>/dev/null || true

@@ -43,12 +43,12 @@ start_report() {
     trap print_report EXIT
 }
 
-# timed WHAT COMMAND… adds the duration of a command to the report. One that fails is reported as such.
+# timed WHAT COMMAND… adds the duration of a command to the report. One that fails or is cancelled is "not passed".
 timed() {
     local what=$1 began=$SECONDS
     shift
     echo "--- $what"
-    printf '%s\t%s\n' "$what" "  failed" >>"$REPORT"
+    printf '%s\t%s\n' "$what" "not passed" >>"$REPORT"
     "$@"
     printf '%s\t%6d s\n' "$what" $((SECONDS - began)) >>"$REPORT"
 }
