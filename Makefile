@@ -61,22 +61,22 @@ release:
 	@$(TESTBED)/up tests release
 	$(MAKE) --no-print-directory cloud
 
-bench-failover: release ## How long nobody answers when a leader dies; about three quarters of an hour
+bench-failover: release ## Measure how long requests wait when a leader dies; takes 45 minutes
 	@cargo run --release --bin bench-failover
 
-bench-scale: ## What the operator takes for a thousand clouds; no cluster
+bench-scale: ## Measure what a thousand clouds cost the operator; needs no cluster
 	@$(TESTBED)/scale
 
-chaos: up ## Ten minutes of blows, drawn from a seed; CHAOS_SECONDS and CHAOS_SEED change that
+chaos: up ## Inject random faults for ten minutes; CHAOS_SECONDS and CHAOS_SEED change that
 	CHAOS_SECONDS=$${CHAOS_SECONDS:-600} cargo test --workspace --test e2e -- chaos:: --nocapture
 
-dist: ## A whole release in dist/: make dist IMAGE=registry.example/mesoscloud-operator:0.1.0 VERSION=0.1.0
+dist: ## Build a release in dist/: make dist IMAGE=registry.example/mesoscloud-operator:0.1.0 VERSION=0.1.0
 	@packaging/dist "$(IMAGE)" "$(VERSION)" "$(HOMEPAGE)"
 
 docs: ## Regenerate what is generated from the types and from the chart
 	UPDATE_GENERATED=1 cargo test --workspace --test generated
 	charts/render
 
-clean: down ## `down`, and forget what cargo and the testbed have made
+clean: down ## Run `down`, and delete everything that cargo and the testbed have built
 	@if command -v cargo >/dev/null; then cargo clean; else rm -rf target; fi
 	$(TESTBED)/clean
