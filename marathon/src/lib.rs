@@ -1,47 +1,19 @@
 //! MesosCloud's Marathon: it runs apps on Apache Mesos, and has the REST API of Marathon 1.11.
 //!
-//! Several of them elect a leader ([`election`]). The leader answers the API and keeps the apps' tasks running ([`leader`]); the others
-//! pass requests on to it ([`leader_proxy`]).
+//! Several of them elect a leader. The leader serves the API and keeps the apps' tasks running; the others pass requests on to it.
+//! `docs/architecture.md` has the order in which the modules can be read.
 
 // For the long object that `/v2/info` answers.
 #![recursion_limit = "256"]
 
 mod api;
-mod app;
-mod apps_api;
-mod checks;
-mod definition;
-mod driver;
-mod election;
 mod engine;
-mod events;
-mod flags;
-mod groups;
-mod groups_api;
-mod http;
+mod error;
 mod leader;
-mod leader_proxy;
-mod legacy;
-mod metrics;
-mod offer;
-mod parameters;
-mod paths;
-mod pods_api;
-mod queue;
-mod refusal;
-mod schema;
-mod selector;
 mod server;
-mod store;
-mod task_info;
-mod tasks_api;
-mod time;
-mod tls;
+mod settings;
+mod storage;
 mod ui;
-mod validate;
-mod versions;
-mod views;
-mod zookeeper;
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -52,15 +24,13 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use engine::{deployment, operations, task};
-
-use crate::driver::Masters;
-use crate::election::{Candidate, Leadership};
-use crate::flags::Settings;
-use crate::leader_proxy::LeaderProxy;
-use crate::metrics::Metrics;
-use crate::tls::Certificate;
-use crate::zookeeper::Ensemble;
+use crate::leader::driver::Masters;
+use crate::leader::election::{Candidate, Leadership};
+use crate::leader::metrics::Metrics;
+use crate::server::leader_proxy::LeaderProxy;
+use crate::server::tls::Certificate;
+use crate::settings::Settings;
+use crate::storage::zookeeper::Ensemble;
 
 pub use crate::ui::page;
 
@@ -106,10 +76,11 @@ async fn run() -> Result<(), String> {
     if let (Some(certificate), Some(key)) = (&settings.ssl_certificate_path, &settings.ssl_key_path) {
         let certificate = Certificate::open(certificate.clone(), key.clone())?;
         let listener = listen(&format!("{}:{}", settings.https_address, settings.https_port)).await?;
-        let server = server::run(listener, Some(Arc::new(certificate)), proxy.clone(), ends.clone());
+        let server =
+            server::listener::run(listener, Some(Arc::new(certificate)), proxy.clone(), ends.clone());
         tokio::spawn(server);
     }
-    let mut server = tokio::spawn(server::run(listener, None, proxy, ends.clone()));
+    let mut server = tokio::spawn(server::listener::run(listener, None, proxy, ends.clone()));
     let candidate = Candidate {
         settings,
         ensemble,

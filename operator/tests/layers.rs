@@ -1,5 +1,5 @@
-//! The order in which `operator/src` can be read: each folder imports only those before it, and in no crate do
-//! files import each other in a cycle.
+//! The order in which `operator/src` and `marathon/src` can be read: each layer imports only those before it, and files do not import
+//! each other in a cycle.
 
 #![allow(clippy::unwrap_used)]
 
@@ -10,7 +10,7 @@ use std::path::Path;
 use syn::visit::{self, Visit};
 use syn::{Attribute, ItemMod, ItemUse, UseTree};
 
-const FOLDERS: [&str; 9] = [
+const OPERATOR: &[&str] = &[
     "runtime",
     "external",
     "state",
@@ -20,6 +20,9 @@ const FOLDERS: [&str; 9] = [
     "controller",
     "apps",
     "command",
+];
+const MARATHON: &[&str] = &[
+    "settings", "error", "mesos", "engine", "storage", "leader", "ui", "api", "server", "lib", "main",
 ];
 
 /// A path below the crate's root, such as `plan::members::disks`.
@@ -161,22 +164,24 @@ impl Visit<'_> for Paths<'_> {
 }
 
 #[test]
-fn each_folder_imports_only_those_before_it() {
-    let place = |module: &Module| FOLDERS.iter().position(|folder| *folder == module[0]);
-    let imports = imports("operator");
-    let all = imports
-        .iter()
-        .flat_map(|(module, imported)| imported.iter().map(move |other| (module, other)));
-    let upwards = all.filter(|(module, other)| place(other) > place(module));
-    let upwards: Vec<_> = upwards
-        .map(|(module, other)| format!("{} imports {}", module.join("::"), other.join("::")))
-        .collect();
-    assert!(upwards.is_empty(), "{upwards:#?}");
+fn each_layer_imports_only_those_before_it() {
+    for (name, layers) in [("operator", OPERATOR), ("marathon", MARATHON)] {
+        let place = |module: &Module| layers.iter().position(|layer| *layer == module[0]);
+        let imports = imports(name);
+        let all = imports
+            .iter()
+            .flat_map(|(module, imported)| imported.iter().map(move |other| (module, other)));
+        let upwards = all.filter(|(module, other)| place(other) > place(module));
+        let upwards: Vec<_> = upwards
+            .map(|(module, other)| format!("{} imports {}", module.join("::"), other.join("::")))
+            .collect();
+        assert!(upwards.is_empty(), "{name}: {upwards:#?}");
+    }
 }
 
 #[test]
 fn no_files_import_each_other_in_a_cycle() {
-    for name in ["common", "sidecars", "operator"] {
+    for name in ["common", "sidecars", "operator", "marathon-api", "marathon"] {
         let cycles = cycles(imports(name));
         assert!(cycles.is_empty(), "{name}: {cycles:#?}");
     }

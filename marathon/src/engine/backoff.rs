@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use crate::app::App;
-use crate::time::Timestamp;
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::time::Timestamp;
 
 /// A delay that has been over for so long is forgotten.
 const MEMORY: Duration = Duration::from_secs(60);

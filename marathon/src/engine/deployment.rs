@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use mesoscloud_marathon_api::app::App;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::app::App;
-use crate::groups::RootGroup;
-use crate::refusal::{Refusal, Violation};
+use super::tree::RootGroup;
+use crate::error::ApiError;
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub enum ActionKind {
@@ -78,14 +78,14 @@ impl Deployment {
     pub fn plan(
         original: RootGroup,
         version: &str,
-        change: impl FnOnce(&mut RootGroup) -> Result<(), Refusal>,
-    ) -> Result<Self, Refusal> {
+        change: impl FnOnce(&mut RootGroup) -> Result<(), ApiError>,
+    ) -> Result<Self, ApiError> {
         let mut target = original.clone();
         change(&mut target)?;
         target.complete(&original, version);
         if target.apps.keys().any(|app| target.groups.contains_key(app)) {
             let error = "Groups and Applications may not have the same identifier.";
-            Refusal::unless_valid(&[Violation::new("/", error)])?;
+            return Err(ApiError::invalid("/", error));
         }
         let mut deployment = Self {
             id: Uuid::new_v4().to_string(),
@@ -178,7 +178,7 @@ fn keep_differences<T: PartialEq>(original: &mut BTreeMap<String, T>, target: &m
 
 /// Deleted apps are stopped first and new ones started without tasks. Then each app is changed after those on which it
 /// depends.
-fn plan_steps(original: &RootGroup, target: &RootGroup) -> Result<Vec<Step>, Refusal> {
+fn plan_steps(original: &RootGroup, target: &RootGroup) -> Result<Vec<Step>, ApiError> {
     let gone = original.apps.iter();
     let gone = gone.filter(|(id, _)| !target.apps.contains_key(*id));
     let new = target.apps.iter();

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::shared::Shared;
 use serde_json::Value;
-
-use super::Shared;
-use crate::app::App;
 
 /// What is stored under one name, and written anew as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::shared::Shared;
 use serde_json::{Value, json};
 
+use super::effects::Key;
+use super::matcher::{Offer, Place};
+use super::queue::Reason;
+use super::state::State;
 use super::task::Task;
-use super::{Key, Shared, State};
-use crate::app::App;
-use crate::offer::{Offer, Place};
-use crate::queue::Reason;
-use crate::task_info::task_info;
+use super::task_info::task_info;
 
 /// How many tasks one offer gets at most. What is left of it is offered again at once.
 const TASKS_PER_OFFER: usize = 100;

@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::time::Timestamp;
 use serde_json::{Value, json};
 
 use super::deployment::Deployment;
+use super::effects::Key;
 use super::progress::announce_step;
-use super::{Key, Shared, State};
-use crate::app::App;
-use crate::groups::RootGroup;
-use crate::refusal::{Refusal, Violation};
-use crate::time::Timestamp;
+use super::state::State;
+use super::tree::RootGroup;
+use crate::error::ApiError;
 
 /// The largest definition of an app. Mesos and ZooKeeper accept messages up to 1 MB.
 const MAX_DEFINITION: usize = 512 * 1024;
@@ -22,8 +24,8 @@ impl State {
     /// What a change would do.
     pub fn plan(
         &self,
-        change: impl FnOnce(&mut RootGroup) -> Result<(), Refusal>,
-    ) -> Result<Deployment, Refusal> {
+        change: impl FnOnce(&mut RootGroup) -> Result<(), ApiError>,
+    ) -> Result<Deployment, ApiError> {
         // Versions are times in milliseconds.
         let last: Option<Timestamp> = self.version().parse().ok();
         let next = last.map_or(self.now, |last| last + Duration::from_millis(1));
@@ -35,7 +37,7 @@ impl State {
             if size > MAX_DEFINITION {
                 let error =
                     format!("the definition of {id} has {size} bytes, and {MAX_DEFINITION} are allowed");
-                Refusal::unless_valid(&[Violation::new("/", error)])?;
+                return Err(ApiError::invalid("/", &error));
             }
         }
         Ok(deployment)
@@ -47,8 +49,8 @@ impl State {
         &mut self,
         group: &str,
         force: bool,
-        change: impl FnOnce(&mut RootGroup) -> Result<(), Refusal>,
-    ) -> Result<Deployment, Refusal> {
+        change: impl FnOnce(&mut RootGroup) -> Result<(), ApiError>,
+    ) -> Result<Deployment, ApiError> {
         let mut deployment = self.plan(change)?;
         let locking = deployment.apps().filter_map(|app| self.deployments.of(app));
         let mut locking: Vec<String> = locking.map(|other| other.id.clone()).collect();
@@ -107,7 +109,7 @@ impl State {
     }
 
     /// Undoes a deployment by another one.
-    pub fn roll_back(&mut self, id: &str) -> Result<Deployment, Refusal> {
+    pub fn roll_back(&mut self, id: &str) -> Result<Deployment, ApiError> {
         let undone = self.deployments.iter().find(|deployment| deployment.id == id);
         let undone = undone.cloned().ok_or_else(|| unknown_deployment(id))?;
         let revert = |root: &mut RootGroup| {
@@ -118,16 +120,16 @@ impl State {
     }
 }
 
-pub fn unknown_deployment(id: &str) -> Refusal {
+pub fn unknown_deployment(id: &str) -> ApiError {
     let message = format!("DeploymentPlan {id} does not exist");
-    Refusal::new(StatusCode::NOT_FOUND, message).answered()
+    ApiError::new(StatusCode::NOT_FOUND, message).with_details()
 }
 
-fn locked(deployments: &[String]) -> Refusal {
+fn locked(deployments: &[String]) -> ApiError {
     let ids: Vec<Value> = deployments.iter().map(|id| json!({"id": id})).collect();
     let message = "App is locked by one or more deployments. Override with the option '?force=true'. \
                    View details at '/v2/deployments/<DEPLOYMENT_ID>'.";
-    Refusal::with_body(
+    ApiError::with_body(
         StatusCode::CONFLICT,
         json!({"message": message, "deployments": ids}),
     )

@@ -3,8 +3,10 @@
 //! The rules are those of the original (`TaskReplaceActor.scala` and `ScaleActor` @ v1.1.1), but depend only on the present tasks. So a new
 //! leader continues where the old one stopped.
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::KillSelection;
+
 use super::task::Task;
-use crate::app::App;
 
 /// What must be done for one app now.
 #[derive(Debug, Default, PartialEq)]
@@ -36,7 +38,7 @@ pub fn plan_tasks(app: &App, tasks: &[&Task], replaces: bool) -> TaskPlan {
         capacity += 1;
     }
 
-    let is_oldest_first = app.kill_selection == "OLDEST_FIRST";
+    let is_oldest_first = app.kill_selection == KillSelection::OldestFirst;
     let ready = new.iter().filter(|task| task.is_ready()).count();
     let mut kill = surplus_tasks(&old, is_oldest_first, min_healthy.saturating_sub(ready));
     kill.extend(surplus_tasks(&new, is_oldest_first, instances));

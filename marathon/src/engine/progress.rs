@@ -3,7 +3,9 @@
 use serde_json::json;
 
 use super::deployment::{ActionKind, Deployment};
-use super::{Effects, Key, State, plan};
+use super::effects::{Effects, Key};
+use super::plan;
+use super::state::State;
 
 impl State {
     fn is_done(&self, app: &str, kind: ActionKind) -> bool {

@@ -3,16 +3,18 @@
 
 use std::collections::BTreeMap;
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::HealthCheck;
+use mesoscloud_marathon_api::shared::Shared;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::deployment::Deployment;
+use super::effects::Key;
+use super::state::State;
 use super::task::Task;
-use super::{Key, Shared, State};
-use crate::app::App;
-use crate::definition::HealthCheck;
-use crate::groups::Group;
+use super::tree::Group;
 
 const FORMAT: u8 = 1;
 

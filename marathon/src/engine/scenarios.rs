@@ -20,7 +20,7 @@ fn marathon(apps: &Value) -> State {
 
 fn put(state: &mut State, apps: &Value) {
     let update = json!({"apps": apps});
-    let changed = state.change("/", false, |root| root.update_group("/", &update));
+    let changed = state.change("/", false, |root| Ok(root.update_group("/", &update)?));
     changed.unwrap();
 }
 

@@ -1,10 +1,11 @@
 //! What Mesos reports of tasks.
 
+use mesoscloud_marathon_api::definition::Absence;
 use serde_json::{Value, json};
 
+use super::effects::Key;
+use super::state::State;
 use super::task::Task;
-use super::{Key, State};
-use crate::definition::Absence;
 
 /// The states in which a task has ended. Any other one, also one that is not known here, leaves it as it is.
 const ENDED: [&str; 9] = [

@@ -1,16 +1,16 @@
 //! One task, as Marathon stores it in ZooKeeper and shows it in its API.
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::HealthCheck;
+use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::time::Timestamp;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::Shared;
 use super::health::Health;
-use crate::app::App;
-use crate::definition::HealthCheck;
-use crate::offer::Place;
-use crate::time::Timestamp;
+use super::matcher::Place;
 
 /// Stands between an app's name and the rest of a task's id.
 const INSTANCE: &str = ".instance-";

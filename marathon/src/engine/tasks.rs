@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::Shared;
+use mesoscloud_marathon_api::shared::Shared;
+
+use super::matcher::Place;
 use super::task::Task;
-use crate::offer::Place;
 
 /// All tasks, by their apps and ids.
 #[derive(Debug, Default)]

@@ -1,8 +1,10 @@
 //! Tasks whose agents are unreachable. Their apps say when they are replaced and when they are forgotten (`unreachableStrategy`).
 
+use mesoscloud_marathon_api::definition::Absence;
+
+use super::effects::Key;
+use super::state::State;
 use super::task::Task;
-use super::{Key, State};
-use crate::definition::Absence;
 
 impl State {
     /// The tasks that count as instances of an app.

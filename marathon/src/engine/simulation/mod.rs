@@ -6,15 +6,15 @@ mod mesos;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::time::Timestamp;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
 use self::mesos::Agent;
 use super::{Rules, State};
-use crate::app::App;
-use crate::groups::RootGroup;
-use crate::time::Timestamp;
+use crate::engine::tree::RootGroup;
 
 const APPS: [&str; 4] = ["/a", "/b/c", "/b/d", "/e"];
 const AGENTS: usize = 3;

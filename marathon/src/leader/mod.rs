@@ -1,0 +1,9 @@
+//! The election, and the I/O of the Marathon that has won it: it carries out what the [`crate::engine`] decides.
+
+pub mod driver;
+pub mod election;
+mod events;
+pub mod http;
+pub mod leadership;
+pub mod metrics;
+mod probe;

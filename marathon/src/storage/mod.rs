@@ -1,0 +1,5 @@
+//! What Marathon keeps in ZooKeeper.
+
+pub mod store;
+pub mod versions;
+pub mod zookeeper;
