@@ -73,6 +73,21 @@ fn an_app_becomes_what_its_marathon_app_says() {
     }
 }
 
+/// Marathon's defaults can change between releases. If the app were sent again, it would get the default port, and new tasks.
+#[test]
+fn an_app_that_marathon_has_created_without_a_port_is_neither_sent_again_nor_drifted() {
+    let shown = json!({"id": "/shop", "cmd": "x", "version": OURS, "portDefinitions": []});
+    for drift in ["Correct", "Report"] {
+        let observed = Observed {
+            declared: vec![app("shop", 0, json!({"drift": drift}))],
+            record: sent(2),
+            running: [("/shop".to_owned(), serde_json::from_value(shown.clone()).unwrap())].into(),
+            ..Observed::default()
+        };
+        assert_eq!(name(&plan(&observed).decisions["shop"]), "applied", "{drift}");
+    }
+}
+
 /// The name of a decision, or the reason in the status.
 fn name(decision: &Decision) -> &'static str {
     match decision {
