@@ -78,13 +78,32 @@ impl App {
         self.shown[number].as_i64().unwrap_or_default()
     }
 
-    /// The first port of each task, as `host:port`.
+    /// Whether one of its tasks runs and has passed all of its checks.
+    fn is_serving(&self, task: &Value) -> bool {
+        // Marathon 1.1.1 does not report the state.
+        let state = task["state"].as_str();
+        let is_running = state.map_or(task["startedAt"].is_string(), |state| state == "TASK_RUNNING");
+        let mut checks = items(&self.shown["healthChecks"]).count();
+        if task["version"].as_str() < self.shown["versionInfo"]["lastConfigChangeAt"].as_str() {
+            // An earlier definition may have had fewer checks.
+            checks = checks.min(1);
+        }
+        let results = || items(&task["healthCheckResults"]);
+        let is_unready = |result: &Value| result["taskId"] == task["id"] && result["ready"] == false;
+        is_running
+            && results().count() >= checks
+            && results().all(|result| result["alive"] == true)
+            && !items(&self.shown["readinessCheckResults"]).any(is_unready)
+    }
+
+    /// The first port of each task that serves, as `host:port`.
     fn addresses(&self) -> Vec<String> {
         let address = |task: &Value| {
             let (host, port) = (task["host"].as_str()?, task["ports"][0].as_u64()?);
             Some(format!("{host}:{port}"))
         };
-        items(&self.shown["tasks"]).filter_map(address).collect()
+        let serving = items(&self.shown["tasks"]).filter(|task| self.is_serving(task));
+        serving.filter_map(address).collect()
     }
 }
 
@@ -180,7 +199,7 @@ Fields of `-o json`, for each app and pod:
   isPod           whether it is a pod of Marathon, true or false
   ready, desired  how many instances serve, and how many there should be
   marathonApp     the name of its MarathonApp, or null
-  addresses       the first port of each task, as host:port";
+  addresses       the first port of each task that serves, as host:port";
 
 /// Prints the apps and pods of a cloud, including those without a MarathonApp.
 pub async fn print(cloud: &Cloud, output: Output) -> Result<()> {
@@ -338,6 +357,38 @@ mod tests {
             definition: pod["spec"].clone(),
         };
         assert_eq!(Pod::read(&pod), expected);
+    }
+
+    #[test]
+    fn only_tasks_that_serve_have_an_address() {
+        let task = |host: &str, state: Option<&str>, version: &str, alive: &[bool]| {
+            let results: Vec<_> = alive.iter().map(|alive| json!({"alive": alive})).collect();
+            json!({
+                "id": host, "host": host, "ports": [80], "state": state, "startedAt": (host != "staged").then_some("2"),
+                "version": version, "healthCheckResults": results,
+            })
+        };
+        let running = Some("TASK_RUNNING");
+        let tasks = [
+            task("healthy", running, "2", &[true, true]),
+            task("stateless", None, "2", &[true, true]),
+            task("earlier", running, "1", &[true]),
+            task("staged", None, "2", &[]),
+            task("starting", Some("TASK_STARTING"), "2", &[]),
+            task("killing", Some("TASK_KILLING"), "2", &[true, true]),
+            task("unreachable", Some("TASK_UNREACHABLE"), "2", &[true, true]),
+            task("unchecked", running, "2", &[true]),
+            task("unhealthy", running, "2", &[true, false]),
+            task("unready", running, "2", &[true, true]),
+        ];
+        let mut app = App::from(json!({
+            "healthChecks": [{}, {}], "versionInfo": {"lastConfigChangeAt": "2"}, "tasks": tasks,
+            "readinessCheckResults": [{"taskId": "unready", "ready": false}],
+        }));
+        assert_eq!(app.addresses(), ["healthy:80", "stateless:80", "earlier:80"]);
+        app.shown["healthChecks"] = json!([]);
+        let unchecked = ["healthy:80", "stateless:80", "earlier:80", "unchecked:80"];
+        assert_eq!(app.addresses(), unchecked);
     }
 
     #[test]

@@ -27,7 +27,7 @@ use crate::proxy::is_this_machine;
 use crate::schema;
 
 /// Path of all apps with their tasks.
-pub const APPS: &str = "/v2/apps?embed=apps.tasks";
+pub const APPS: &str = "/v2/apps?embed=apps.tasks&embed=apps.readiness";
 /// Variable with the password for `--marathon`.
 const PASSWORD_VARIABLE: &str = "MARATHON_PASSWORD";
 

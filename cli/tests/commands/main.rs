@@ -73,8 +73,10 @@ async fn no_text_of_an_app_becomes_an_object_of_its_own() {
 #[tokio::test]
 async fn no_text_of_an_app_steers_the_terminal() {
     let text = "\u{1b}]0;taken over\u{7}\u{9b}2J\u{202e}";
-    let marathon =
-        Marathon::start(json!([{"id": format!("/{text}"), "tasks": [{"host": text, "ports": [1]}]}])).await;
+    let marathon = Marathon::start(
+        json!([{"id": format!("/{text}"), "tasks": [{"host": text, "ports": [1], "state": "TASK_RUNNING"}]}]),
+    )
+    .await;
     let condition = json!({
         "type": "Ready", "status": "False", "reason": "TaskFailed", "message": text, "lastTransitionTime": "2026-01-01T00:00:00Z",
     });

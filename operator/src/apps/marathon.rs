@@ -29,8 +29,8 @@ const MOST_APPS: usize = 20_000;
 /// The first version that can reset missing fields to their defaults. Ports that Marathon has chosen for an app stay.
 const REPLACES_APPS: Version = Version(1, 4);
 /// Path of all apps, with the addresses of their tasks and the last failure.
-const APPS: &str =
-    "/v2/apps?embed=apps.counts&embed=apps.deployments&embed=apps.tasks&embed=apps.lastTaskFailure";
+const APPS: &str = "/v2/apps?embed=apps.counts&embed=apps.deployments&embed=apps.tasks&embed=apps.readiness\
+                    &embed=apps.lastTaskFailure";
 
 #[derive(Debug, Error)]
 pub enum Error {

@@ -34,6 +34,10 @@ const MOST_FIELDS: usize = 500;
 /// Longest text of a field that is parsed into values, which need up to 40 times as much memory. Marathon cannot store longer apps in
 /// ZooKeeper.
 const LONGEST_FIELD: usize = 1024 * 1024;
+/// Most tasks of an app that are kept.
+const MOST_TASKS: usize = 100;
+/// Most health checks of an app that are considered.
+const MOST_CHECKS: usize = 10;
 
 /// An app in Marathon. To save memory, only the names of most fields are kept.
 #[derive(Clone, Debug, Default)]
@@ -49,12 +53,17 @@ pub struct RunningApp {
     /// Right after a change of the leader, tasks are neither healthy nor unhealthy.
     pub tasks_unhealthy: i32,
     /// The first tasks.
-    pub tasks: Beginning<Task, 100>,
+    pub tasks: Beginning<Task, MOST_TASKS>,
     pub last_task_failure: Option<TaskFailure>,
     /// Why its next task is waiting.
     pub waits_for: Option<String>,
     deployments: Beginning<Deployment, 10>,
-    has_health_checks: bool,
+    /// The number of its health checks.
+    health_checks: usize,
+    /// Time of the last change other than scaling. Older tasks have an earlier definition.
+    config_version: String,
+    /// The results of its readiness checks, which only exist during a deployment.
+    readiness: Beginning<Readiness, MOST_TASKS>,
     env: Box<RawValue>,
     /// Names of the fields that this Marathon supports, including nested ones such as `container.docker.image`. None if only the
     /// summary is known.
@@ -73,7 +82,25 @@ pub struct Task {
     pub host: String,
     /// Its first ports there.
     pub ports: Beginning<u16, 1>,
-    health_check_results: Beginning<Option<CheckResult>, 10>,
+    /// The version of the app that it was launched with.
+    pub version: String,
+    /// Marathon 1.1.1 does not report it.
+    state: Option<String>,
+    started_at: Option<String>,
+    health_check_results: Beginning<Option<CheckResult>, MOST_CHECKS>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Readiness {
+    task_id: String,
+    ready: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct VersionInfo {
+    last_config_change_at: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -85,10 +112,15 @@ struct CheckResult {
 }
 
 impl Task {
+    fn is_running(&self) -> bool {
+        let state = self.state.as_deref();
+        state.map_or(self.started_at.is_some(), |state| state == "TASK_RUNNING")
+    }
+
     /// The failure of a health check, if that was its latest result. A check without a result has not failed.
     pub fn failed_check(&self) -> Option<TaskFailure> {
         let mut results = self.health_check_results.iter().flatten();
-        let failed = results.find(|result| !result.alive)?;
+        let failed = results.find(|result| !result.alive && result.last_failure.is_some())?;
         let cause = failed.last_failure_cause.as_deref();
         let cause = cause.unwrap_or("no reason is given");
         Some(TaskFailure {
@@ -105,6 +137,7 @@ impl RunningApp {
     pub fn into_summary(self) -> Self {
         Self {
             tasks: Beginning::default(),
+            readiness: Beginning::default(),
             last_task_failure: None,
             env: Box::default(),
             fields: BTreeSet::new(),
@@ -129,11 +162,29 @@ impl RunningApp {
 
     /// Serving instances: the healthy ones, if the app has health checks.
     pub fn serving(&self) -> i32 {
-        if self.has_health_checks {
+        if self.health_checks > 0 {
             self.tasks_healthy
         } else {
             self.tasks_running
         }
+    }
+
+    /// Whether one of its tasks runs and has passed all of its checks. `None` while a health check has no result: the task is new, or the
+    /// original Marathon has forgotten the results in a change of the leader.
+    pub fn is_serving(&self, task: &Task) -> Option<bool> {
+        let is_unready = |result: &Readiness| result.task_id == task.id && !result.ready;
+        if !task.is_running() || task.failed_check().is_some() || self.readiness.iter().any(is_unready) {
+            return Some(false);
+        }
+        // An earlier definition may have had fewer checks.
+        let checks = if task.version < self.config_version {
+            self.health_checks.min(1)
+        } else {
+            self.health_checks
+        };
+        let results = &task.health_check_results;
+        let has_passed = |result: &Option<CheckResult>| result.as_ref().is_some_and(|result| result.alive);
+        (results.len() >= checks && results.iter().all(has_passed)).then_some(true)
     }
 
     /// Whether its variables match this definition.
@@ -235,9 +286,14 @@ impl<'de> Deserialize<'de> for RunningApp {
                         "lastTaskFailure" => app.last_task_failure = shown.next_value()?,
                         "deployments" => app.deployments = shown.next_value()?,
                         "healthChecks" => {
-                            let checks: Beginning<IgnoredAny, 1> = shown.next_value()?;
-                            app.has_health_checks = !checks.is_empty();
+                            let checks: Beginning<IgnoredAny, MOST_CHECKS> = shown.next_value()?;
+                            app.health_checks = checks.len();
                         }
+                        "versionInfo" => {
+                            let info: Option<VersionInfo> = shown.next_value()?;
+                            app.config_version = info.unwrap_or_default().last_config_change_at;
+                        }
+                        "readinessCheckResults" => app.readiness = shown.next_value()?,
                         "env" => app.env = shown.next_value()?,
                         "container" | "fetch" | "upgradeStrategy" => {
                             let value: Box<RawValue> = shown.next_value()?;
@@ -279,6 +335,52 @@ mod tests {
         assert_eq!(app(json!({})).serving(), 2);
         assert_eq!(app(json!({"healthChecks": [{"protocol": "HTTP"}]})).serving(), 1);
         assert!(app(json!({})).is_deploying());
+    }
+
+    #[test]
+    fn a_task_serves_when_it_runs_and_has_passed_all_checks() {
+        let (passed, pending) = (json!({"alive": true}), json!({"alive": false}));
+        let failed = json!({"alive": false, "lastFailure": "3"});
+        let state = |state: &str| json!({"state": state, "healthCheckResults": [passed]});
+        let results = |results: Value| json!({"healthCheckResults": results});
+        // The number of the app's health checks, the task, and whether it serves.
+        for (checks, fields, expected) in [
+            (0, json!({}), Some(true)),
+            (0, json!({"startedAt": null}), Some(false)),
+            (1, state("TASK_RUNNING"), Some(true)),
+            (1, state("TASK_STAGING"), Some(false)),
+            (1, state("TASK_STARTING"), Some(false)),
+            (1, state("TASK_KILLING"), Some(false)),
+            (1, state("TASK_UNREACHABLE"), Some(false)),
+            (1, state("TASK_LOST"), Some(false)),
+            (1, json!({}), None),
+            (1, results(json!([null])), None),
+            (1, results(json!([pending])), None),
+            (2, results(json!([passed])), None),
+            (2, results(json!([passed, passed])), Some(true)),
+            (2, results(json!([pending, failed])), Some(false)),
+            (
+                2,
+                json!({"version": "1", "healthCheckResults": [passed]}),
+                Some(true),
+            ),
+            (2, json!({"version": "1"}), None),
+            (0, json!({"id": "ready"}), Some(true)),
+            (0, json!({"id": "unready"}), Some(false)),
+        ] {
+            let mut task = json!({"id": "web.1", "version": "2", "startedAt": "2"});
+            let all = task.as_object_mut().unwrap();
+            all.extend(fields.as_object().unwrap().clone());
+            let app = app(json!({
+                "healthChecks": vec![json!({}); checks], "versionInfo": {"lastConfigChangeAt": "2"}, "tasks": [task],
+                "readinessCheckResults": [{"taskId": "ready", "ready": true}, {"taskId": "unready", "ready": false}],
+            }));
+            assert_eq!(
+                app.is_serving(&app.tasks[0]),
+                expected,
+                "{checks} checks, {fields}"
+            );
+        }
     }
 
     #[test]

@@ -27,16 +27,12 @@ pub fn status(
         ..before
     };
     if let Some(running) = running {
+        status.addresses = addresses(running, &status);
         status.instances = running.tasks_running;
         status.healthy = running.tasks_healthy;
         status.staged = running.tasks_staged;
         status.version.clone_from(&running.version);
         status.summary = format!("{}/{}", running.serving(), running.instances);
-        // If a node dies, Mesos lists its tasks for a long time after that.
-        let serving = running.tasks.iter().filter(|task| task.failed_check().is_none());
-        let address = |task: &Task| Some(format!("{}:{}", task.host, task.ports.first()?));
-        status.addresses = serving.filter_map(address).take(ADDRESSES).collect();
-        status.addresses.sort();
         let failures = running.tasks.iter().filter_map(Task::failed_check);
         let known = [running.last_task_failure.clone(), status.last_failure.take()];
         let failures = failures.chain(known.into_iter().flatten());
@@ -47,6 +43,20 @@ pub fn status(
     let drafts = judge(app, outcome, running, &status);
     status.conditions = stamp(drafts.into(), &status.conditions, app.metadata.generation, now);
     status
+}
+
+/// The addresses of the first tasks that serve. A task whose health is not known stays listed if the status `before` has it, so that a
+/// change of Marathon's leader empties no load balancer.
+fn addresses(running: &RunningApp, before: &MarathonAppStatus) -> Vec<String> {
+    let address = |task: &Task| {
+        let address = format!("{}:{}", task.host, task.ports.first()?);
+        // A task of a newer version has only taken over the port of a listed one.
+        let was_listed = task.version <= before.version && before.addresses.contains(&address);
+        running.is_serving(task).unwrap_or(was_listed).then_some(address)
+    };
+    let mut addresses: Vec<_> = running.tasks.iter().filter_map(address).take(ADDRESSES).collect();
+    addresses.sort();
+    addresses
 }
 
 /// The event for a change of the status: the app serves, no longer serves, or needs a person. Returns the reason, whether it is a warning,
@@ -184,7 +194,10 @@ mod tests {
     fn running(tasks: i32, more: Value) -> RunningApp {
         let mut shown = json!({
             "id": "/shop", "version": "2016-05-01T10:00:00.000Z", "instances": 2, "tasksRunning": tasks,
-            "tasks": [{"id": "shop.1", "host": "node", "ports": [31002, 31003]}, {"id": "shop.2", "host": "node", "ports": [31001]}],
+            "tasks": [
+                {"id": "shop.1", "host": "node", "ports": [31002, 31003], "state": "TASK_RUNNING"},
+                {"id": "shop.2", "host": "node", "ports": [31001], "state": "TASK_RUNNING"},
+            ],
         });
         for (field, value) in more.as_object().unwrap() {
             shown[field] = value.clone();
@@ -306,8 +319,8 @@ mod tests {
     fn a_task_whose_check_fails_has_no_address_and_its_failure_outlives_it() {
         let result = json!({"alive": false, "lastFailure": "2016-05-01T10:00:09.000Z", "lastFailureCause": "Connection refused"});
         let tasks = json!({"healthChecks": [{}], "tasksHealthy": 1, "tasks": [
-            {"id": "shop.0", "host": "dead", "ports": [31001], "healthCheckResults": [result]},
-            {"id": "shop.1", "host": "node", "ports": [31001], "healthCheckResults": [{"alive": true}]},
+            {"id": "shop.0", "host": "dead", "ports": [31001], "state": "TASK_RUNNING", "healthCheckResults": [result]},
+            {"id": "shop.1", "host": "node", "ports": [31001], "state": "TASK_RUNNING", "healthCheckResults": [{"alive": true}]},
         ]});
         let failing = after(&app(), Outcome::Applied, Some(&running(2, tasks)));
         assert_eq!(failing.addresses, ["node:31001"]);
@@ -321,6 +334,29 @@ mod tests {
         let message = &replaced.conditions[0].message;
         let cause = "Connection refused (kubectl mesos logs /shop --previous)";
         assert!(message.contains(cause), "{message}");
+    }
+
+    #[test]
+    fn an_address_is_listed_from_the_first_passed_check_until_its_task_stops_serving() {
+        let (old, new) = ("2016-05-01T10:00:00.000Z", "2016-05-01T11:00:00.000Z");
+        let mut app = app();
+        for (what, version, state, results, is_listed) in [
+            ("starting", old, "TASK_STARTING", 0, false),
+            ("not checked yet", old, "TASK_RUNNING", 0, false),
+            ("healthy", old, "TASK_RUNNING", 1, true),
+            ("after an election", old, "TASK_RUNNING", 0, true),
+            ("still not checked", old, "TASK_RUNNING", 0, true),
+            ("replaced at the same port", new, "TASK_RUNNING", 0, false),
+            ("healthy again", new, "TASK_RUNNING", 1, true),
+            ("being killed", new, "TASK_KILLING", 1, false),
+        ] {
+            let results = vec![json!({"alive": true}); results];
+            let task = json!({"host": "node", "ports": [80], "version": version, "state": state, "healthCheckResults": results});
+            let shown = json!({"version": version, "healthChecks": [{}], "tasks": [task]});
+            let status = after(&app, Outcome::Applied, Some(&running(1, shown)));
+            assert_eq!(status.addresses == ["node:80"], is_listed, "{what}");
+            app.status = Some(status);
+        }
     }
 
     #[test]
