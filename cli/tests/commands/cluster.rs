@@ -78,6 +78,7 @@ impl Marathon {
         ];
         marathon.asked.lock().unwrap().push(asked);
         Json(match head.uri.path() {
+            "/origin" => json!([header(header::HOST), header(header::ORIGIN)]),
             "/v2/pods/::status" => marathon.pods,
             path if path.starts_with("/v2/apps/") => json!({"app": marathon.apps[0]}),
             _ => json!({"apps": marathon.apps}),

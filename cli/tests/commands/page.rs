@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use reqwest::header::{COOKIE, HOST, LOCATION, SET_COOKIE};
+use reqwest::header::{COOKIE, HOST, LOCATION, ORIGIN, SET_COOKIE};
 use reqwest::redirect::Policy;
 use reqwest::{Client, StatusCode, Url};
 use serde_json::{Value, json};
@@ -85,6 +85,15 @@ async fn only_its_user_gets_the_page_and_what_is_behind_it() {
         let answer = get(&apps, "", &format!("theme=dark; {cookie}")).await;
         assert_eq!(answer.json::<Value>().await.unwrap(), json!({"apps": []}));
         assert_eq!(marathon.asked(), [["GET", "/v2/apps?x=1", "", "theme=dark", ""]]);
+
+        // Marathon and its proxy refuse changes whose origin is not the host that they were sent to.
+        let (host, origin) = (format!("{name}:{port}"), format!("http://{name}:{port}"));
+        let client = Client::builder().no_proxy().build().unwrap();
+        let change = client.post(format!("http://127.0.0.1:{port}/origin"));
+        let change = change.header(HOST, &host).header(ORIGIN, &origin);
+        let received = change.header(COOKIE, cookie).send().await.unwrap();
+        assert_eq!(received.json::<Value>().await.unwrap(), json!([host, origin]));
+        assert_eq!(marathon.asked().len(), 1);
     }
 }
 

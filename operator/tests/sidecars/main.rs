@@ -7,6 +7,7 @@ mod haproxy_config;
 mod haproxy_restart;
 mod proxy_agent;
 mod proxy_agent_streams;
+mod proxy_cross_site;
 mod proxy_crowd;
 mod proxy_election;
 mod proxy_external;

@@ -62,6 +62,57 @@ async fn an_event_stream_survives_silence_and_ends_when_its_marathon_is_deposed(
     }
 }
 
+async fn assert_ends(stream: &mut TcpStream) {
+    let ended = timeout(PATIENCE, stream.read_u8()).await;
+    assert!(ended.expect("the stream ends").is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_event_stream_of_a_slow_leader_stays_open_until_another_one_leads() {
+    let lab = Lab::start(Kind::Marathon, 2).await;
+    let (mut stream, _) = open_event_stream(&lab).await;
+    let _full_queue = lab.fakes[0].lose().await;
+    lab.wait_until("the connections of its checks time out", async |lab| {
+        !lab.is_up("marathon-0").await
+    })
+    .await;
+    // The agent looks at the servers every second.
+    let ended = timeout(Duration::from_millis(2500), stream.read_u8()).await;
+    assert!(ended.is_err(), "the stream was closed: {ended:?}");
+    lab.fakes[1].set_role(Role::Leader);
+    assert_ends(&mut stream).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_event_stream_ends_without_a_successor_if_its_marathon_certainly_does_not_lead() {
+    let causes: [fn(&Fake); 3] = [
+        Fake::close_port,
+        |fake| fake.set_role(Role::Standby),
+        |fake| fake.set_role(Role::Orphaned),
+    ];
+    let cases = causes.map(async |cause| {
+        let lab = Lab::start(Kind::Marathon, 2).await;
+        let (mut stream, _) = open_event_stream(&lab).await;
+        cause(&lab.fakes[0]);
+        assert_ends(&mut stream).await;
+    });
+    futures::future::join_all(cases).await;
+}
+
+/// The pods of a cloud keep their agent until their update is approved, but get the newer operator's configuration at once.
+#[tokio::test(flavor = "multi_thread")]
+async fn beside_the_agent_of_an_earlier_release_haproxy_closes_event_streams() {
+    let mut lab = Lab::start(Kind::Marathon, 2).await;
+    lab.kill_agent().await;
+    lab.kill_haproxy().await;
+    lab.write_file("haproxy.cfg", &lab.settings(&lab.servers(), Some(0)).cfg);
+    lab.start_haproxy().await;
+    lab.wait_until_served_by("marathon-0").await;
+    let (mut stream, _) = open_event_stream(&lab).await;
+    lab.fakes[0].set_role(Role::Standby);
+    assert_ends(&mut stream).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reload_soon_ends_event_streams() {
     let mut lab = Lab::start(Kind::Marathon, 2).await;

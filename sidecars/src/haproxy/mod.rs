@@ -42,7 +42,7 @@ pub use self::limits::{CHECK_TIMEOUT, connect_timeout};
 use self::limits::{MOST_CONNECTIONS, MOST_OLD_WORKERS};
 pub use self::state::{
     ADMIN_PORT, CFG_KEY, Following, Foreign, HOLD_LIMIT, HOLD_PORT, HOLD_RETRY_STATUS, Kind,
-    LISTENERS_SOCKET, Place, ProxyState, RUN_DIR, STATE_KEY, Server,
+    LISTENERS_SOCKET, Place, ProxyState, RUN_DIR, STATE_KEY, STREAMS_VARIABLE, Server,
 };
 pub use self::state_file::server_states;
 pub use self::upstream::{CA_FILE, LOGIN_VARIABLE};

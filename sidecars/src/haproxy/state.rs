@@ -32,6 +32,10 @@ pub const MESOS_CHANGES_BACKEND: &str = "mesos-changes";
 pub const MESOS_BACKEND: &str = "mesos";
 /// The leading Marathon. At most one server is up, besides the agent.
 pub const MARATHON_LEADER_BACKEND: &str = "marathon-leader";
+/// The same for event streams.
+pub const MARATHON_EVENTS_BACKEND: &str = "marathon-events";
+/// Variable that an agent sets in HAProxy's configuration if it closes the event streams of former leaders itself.
+pub const STREAMS_VARIABLE: &str = "MESOSCLOUD_AGENT_CLOSES_STREAMS";
 /// Every Marathon that accepts connections.
 pub const MARATHON_MEMBER_BACKEND: &str = "marathon-members";
 /// The members.
@@ -68,13 +72,18 @@ impl Kind {
         }
     }
 
-    /// Every backend whose requests the leader has to answer. Event streams end as soon as their server is down.
+    /// Every backend whose requests the leader has to answer, except for event streams.
     pub fn backends_of_leader(self) -> &'static [&'static str] {
         match self {
             Self::Mesos => &[MESOS_BACKEND, MESOS_CHANGES_BACKEND],
             Self::Marathon => &[MARATHON_LEADER_BACKEND],
             Self::ZooKeeper => &[],
         }
+    }
+
+    /// The backend with the leader's event streams.
+    pub fn events_backend(self) -> Option<&'static str> {
+        (self == Self::Marathon).then_some(MARATHON_EVENTS_BACKEND)
     }
 
     /// Every backend whose servers are the members.

@@ -167,6 +167,11 @@ impl Agent {
             servers: servers.collect(),
         };
         let now = arrived - self.started;
+        // Every second and not only after a change, because a server can go up and down again unnoticed.
+        let mut not_leading = Vec::new();
+        if event == Event::Check {
+            not_leading = self.states.not_leading(backend, &desired.state.servers);
+        }
         for command in self.tracker.next(event, &situation, now) {
             match command {
                 Command::Up(server) => {
@@ -177,6 +182,7 @@ impl Agent {
                 Command::Down(server) => {
                     self.settings.sockets.set_health(backend, &server, false).await?;
                     tracing::info!(server, "no longer leads");
+                    not_leading.push(server);
                 }
                 Command::Ask(question) => {
                     if let Some(state) = self.states.of(backend, &question.server) {
@@ -196,6 +202,11 @@ impl Agent {
                     self.status
                         .applied(cause, self.started.elapsed().saturating_sub(since));
                 }
+            }
+        }
+        if let Some(events) = desired.state.kind.events_backend() {
+            for server in &not_leading {
+                self.settings.sockets.end_requests(events, server).await?;
             }
         }
         let former = self.farewell.due(&situation, now);

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::config_map::Desired;
 use super::socket::States;
-use crate::haproxy::{CA_FILE, CERTIFICATE_FILE, CFG_KEY, server_states};
+use crate::haproxy::{CA_FILE, CERTIFICATE_FILE, CFG_KEY, STREAMS_VARIABLE, server_states};
 
 /// The state of the servers that a new process assumes at first (`server-state-file`).
 const STATES: &str = "servers.state";
@@ -39,7 +39,9 @@ pub fn write(dir: &Path, desired: &Desired, known: &States) -> io::Result<()> {
     if let Some(ca) = &desired.login.ca {
         put(dir, CA_FILE, ca.as_bytes())?;
     }
-    put(dir, CFG_KEY, desired.cfg.as_bytes())
+    // The operator writes one configuration for the agents of all releases.
+    let cfg = format!("global\n    setenv {STREAMS_VARIABLE} 1\n\n{}", desired.cfg);
+    put(dir, CFG_KEY, cfg.as_bytes())
 }
 
 /// Replaces a file atomically, because HAProxy may read it at any time.

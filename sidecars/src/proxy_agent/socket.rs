@@ -12,12 +12,18 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
+use crate::haproxy::Server;
+
 /// File name of the socket at which the worker accepts commands.
 pub const WORKER_SOCKET: &str = "admin.sock";
 /// Longest wait for a worker's answer, which normally takes a millisecond.
 const WORKER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest wait for a reload. A few lines take 0.1 to 0.5 s, an address in use 5 s.
 const MASTER_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Statuses of a check that show that a server does not lead: its port refuses (L4CON), or its response has another content (L7RSP) or
+/// status (L7STS). A timeout shows nothing.
+const REJECTED_CHECKS: [u32; 3] = [8, 13, 17];
 
 /// Why a command failed.
 #[derive(Debug, Error)]
@@ -43,6 +49,8 @@ pub struct ServerState {
     pub up: bool,
     /// Whether it has been checked since the process started.
     pub checked: bool,
+    /// Whether its last check was refused, or got a response that was not a leader's.
+    pub rejected: bool,
     pub address: String,
 }
 
@@ -59,6 +67,16 @@ impl States {
         self.of(backend, server).is_some_and(|state| state.up)
     }
 
+    /// The servers of a backend that certainly do not lead. One that is down because it was slow may still lead, unless another one does.
+    pub fn not_leading(&self, backend: &str, servers: &[Server]) -> Vec<String> {
+        let has_leader = servers.iter().any(|server| self.is_up(backend, &server.name));
+        let is_certain = |state: &ServerState| !state.up && (has_leader || state.rejected);
+        let names = servers.iter().map(|server| server.name.clone());
+        names
+            .filter(|name| self.of(backend, name).is_some_and(is_certain))
+            .collect()
+    }
+
     /// Parses the answer to `show servers state` (version 1, HAProxy management guide 9.3). Columns from 0: 1
     /// backend, 3 server, 4 address, 5 operational state (2 is running), 10 check status (0 and 1 are none
     /// yet), 18 port.
@@ -66,9 +84,11 @@ impl States {
         let rows = answer.lines().filter(|line| !line.starts_with('#'));
         let states = rows.filter_map(|row| {
             let columns: Vec<_> = row.split(' ').collect();
+            let check: u32 = columns.get(10)?.parse().ok()?;
             let state = ServerState {
                 up: *columns.get(5)? == "2",
-                checked: columns.get(10)?.parse::<u32>().ok()? > 1,
+                checked: check > 1,
+                rejected: REJECTED_CHECKS.contains(&check),
                 address: format!("{}:{}", columns[4], columns.get(18)?),
             };
             Some(((columns[1].to_owned(), columns[3].to_owned()), state))
@@ -221,6 +241,7 @@ mod tests {
             Some(&ServerState {
                 up: false,
                 checked: false,
+                rejected: false,
                 address: "10.96.0.1:5050".to_owned()
             })
         );

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use mesoscloud_sidecars::haproxy::{Kind, Server};
-use rustix::net::listen;
+use rustix::net::{Shutdown, listen, shutdown};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex as Turns, watch};
@@ -98,6 +98,11 @@ impl Fake {
         queue
     }
 
+    /// Refuses new connections, and keeps the open ones.
+    pub fn close_port(&self) {
+        shutdown(self.listener.as_ref().unwrap(), Shutdown::Read).unwrap();
+    }
+
     /// Kills it at a moment when it sends no answer.
     pub async fn kill_between_answers(&mut self) {
         let turns = self.turns.clone();
@@ -142,7 +147,10 @@ impl Fake {
             let mut runs = role.subscribe();
             loop {
                 let _ = runs.wait_for(|role| *role != Role::Frozen).await;
-                let (stream, _) = listener.accept().await.unwrap();
+                let Ok((stream, _)) = listener.accept().await else {
+                    // Its port was closed, and its connections stay.
+                    return std::future::pending().await;
+                };
                 let connection = Connection {
                     stream,
                     kind,

@@ -280,6 +280,10 @@ impl Lab {
         std::fs::read_to_string(self.dir.path().join(name)).unwrap()
     }
 
+    pub fn write_file(&self, name: &str, content: &str) {
+        std::fs::write(self.dir.path().join(name), content).unwrap();
+    }
+
     /// Value of the metric whose line has this prefix, or 0 if there is none yet.
     pub fn metric(&self, prefix: &str) -> usize {
         let metrics = self.status.metrics();
