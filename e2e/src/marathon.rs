@@ -53,6 +53,18 @@ impl Marathon {
         self.wait_for_healthy_task(id, None).await
     }
 
+    /// Starts a small [`web_app`] whose health Mesos checks with this protocol, waits until it is healthy, and deletes it.
+    pub async fn pass_check_of_mesos(self, fixture: &Fixture, id: &'static str, protocol: &str) -> Result {
+        let mut app = web_app(id);
+        app["cpus"] = json!(0.1);
+        app["healthChecks"] =
+            json!([{"protocol": protocol, "portIndex": 0, "intervalSeconds": 6, "timeoutSeconds": 5}]);
+        fixture.defer(async move { self.delete_app(id).await });
+        self.post(&app).await?;
+        self.wait_for_healthy_task(id, None).await?;
+        self.delete_app(id).await
+    }
+
     /// Creates a [`web_app`]. It is deleted after the test.
     pub async fn create_app(self, fixture: &Fixture, id: &'static str) -> Result {
         fixture.defer(async move { self.delete_app(id).await });

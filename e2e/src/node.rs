@@ -11,6 +11,7 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::pod::{container_statuses, pod_address};
+use crate::wait::eventually;
 use crate::{Context as _, Result, command};
 
 /// Name of that Docker container.
@@ -48,6 +49,17 @@ pub async fn curl_from_pod(pod: &Pod, url: &str) -> Result<String> {
 pub async fn signal_pod(pod: &Pod, signal: &str) -> Result {
     let sent = signal_container(&main_container_id(pod)?, signal).await;
     sent.context(format!("{signal} to {}", pod.name_any()))
+}
+
+/// Kills only the first process of a container, as a crash does, and waits until the container's other processes have ended too.
+pub async fn crash_container(container: &str) -> Result {
+    let processes = container_pids(container).await?.join(",");
+    ctr(&["task", "kill", "--signal", "SIGKILL", container]).await?;
+    eventually("all processes of the container have ended", async || {
+        let left = run(&["sh", "-c", "ps -o pid=,comm= -p $0 || true", &processes], "").await?;
+        Ok(left.is_empty().then_some(()).ok_or(left))
+    })
+    .await
 }
 
 /// Sends a signal to every process of a container.

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::PostParams;
 use kube::{Api, Client, Error, ResourceExt as _};
-use mesoscloud_crds::spec::{Engine, MesosCloudSpec};
+use mesoscloud_crds::spec::{Containerizer, Engine, MesosCloudSpec};
 use serde_json::json;
 use tokio::join;
 
@@ -59,10 +59,13 @@ pub async fn check(client: &Client, subject: &Subject) -> Finding {
 /// A pod with what rules may forbid in a slave's.
 fn pod(spec: &MesosCloudSpec) -> serde_json::Result<Pod> {
     let is_on_host = spec.slaves.engine == Engine::Node;
+    let with_docker = spec.slaves.containerizers.contains(&Containerizer::Docker);
     serde_json::from_value(json!({
         "metadata": {"generateName": "mesoscloud-check-"},
         "spec": {
             "hostNetwork": is_on_host,
+            "hostPID": is_on_host && with_docker,
+            "shareProcessNamespace": !is_on_host && with_docker,
             "containers": [{
                 "name": "slave",
                 "image": spec.slaves.image,

@@ -7,6 +7,9 @@ use tokio::process::Command;
 
 use crate::messages::Task;
 
+/// The image on which the agent's own is based. It has the programs for health checks.
+const BASE_IMAGE: &str = "testbed/base:1";
+
 /// A container, and the program that runs it.
 #[derive(Clone)]
 pub struct Docker {
@@ -51,9 +54,25 @@ impl Docker {
         started.is_some_and(|time| !time.starts_with("0001-"))
     }
 
-    /// The id of the container's first process.
-    pub async fn process(&self) -> Option<String> {
-        self.inspect("{{.State.Pid}}").await
+    /// A shell in the container's network, for at most this many seconds.
+    ///
+    /// Mesos enters the network through the process id that Docker reports. On kind, Docker runs outside the node, where that id means
+    /// nothing, so a second container joins the network instead. Only that Docker has its image: with any other, a slave that does not see
+    /// the process fails the check, as it does with Mesos' own executor.
+    pub async fn shell_in_network(&self, seconds: f64) -> Option<Command> {
+        let inspected = self.inspect("{{.State.Pid}} {{.Id}}").await?;
+        let (process, id) = inspected.split_once(' ')?;
+        let cgroups = std::fs::read_to_string(format!("/proc/{process}/cgroup"));
+        if cgroups.is_ok_and(|cgroups| cgroups.contains(id)) {
+            let mut command = Command::new("nsenter");
+            command.args(["--net", "--target", process, "bash"]);
+            return Some(command);
+        }
+        let network = format!("--network=container:{id}");
+        let mut command = self.command(&["run", "--rm", "--pull=never", &network, BASE_IMAGE]);
+        // The container would outlive a client that is killed.
+        command.args(["timeout", &seconds.to_string(), "bash"]);
+        Some(command)
     }
 
     async fn inspect(&self, format: &str) -> Option<String> {

@@ -81,11 +81,7 @@ impl Runtime {
             (Self::Command, Some(_)) => Command::new("/bin/sh"),
             (Self::Docker(docker), Some(_)) => docker.command(&["exec", &docker.container, "sh"]),
             (Self::Command, None) => Command::new("bash"),
-            (Self::Docker(docker), None) => {
-                let mut command = Command::new("nsenter");
-                command.args(["--net", "--target", &docker.process().await?, "bash"]);
-                command
-            }
+            (Self::Docker(docker), None) => docker.shell_in_network(check.timeout_seconds).await?,
         };
         command.arg("-c");
         if let Some(line) = &check.command {

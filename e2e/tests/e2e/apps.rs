@@ -5,6 +5,7 @@ use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::SAMPLE_MARATHON;
 use mesoscloud_e2e::mesos::{active_slaves, ports};
 use mesoscloud_e2e::{Context as _, Result, docker, node, test};
+use tokio::try_join;
 
 #[test]
 fn apps_run_and_are_reached_where_marathon_says() -> Result {
@@ -51,5 +52,23 @@ fn apps_run_and_are_reached_where_marathon_says() -> Result {
         );
         SAMPLE_MARATHON.delete_app("/e2e-two").await?;
         docker::wait_until_task_is_stopped(&two.id).await
+    })
+}
+
+#[test]
+fn mesos_checks_the_health_of_docker_apps() -> Result {
+    test("apps_checked_by_mesos", async |fixture| {
+        let cloud = fixture.sample_cloud().await?;
+        // Where Docker runs on the node, the executor needs this to enter a task's network. Here it runs outside.
+        for slave in cloud.pods(Some("slave")).await? {
+            let pid = node::container_pid(&node::main_container_id(&slave)?).await?;
+            let own = node::run(&["readlink", &format!("/proc/{pid}/ns/pid")], "").await?;
+            assert_eq!(own, node::run(&["readlink", "/proc/1/ns/pid"], "").await?);
+        }
+        try_join!(
+            SAMPLE_MARATHON.pass_check_of_mesos(fixture, "/e2e-mesos-http", "MESOS_HTTP"),
+            SAMPLE_MARATHON.pass_check_of_mesos(fixture, "/e2e-mesos-tcp", "MESOS_TCP"),
+        )
+        .map(drop)
     })
 }

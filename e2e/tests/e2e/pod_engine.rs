@@ -76,7 +76,7 @@ fn apps_run_in_the_slaves_pods_and_end_with_them() -> Result {
         wait_until_reaches("a framework", &framework, &ports, |_, _| true).await?;
 
         // Only the slave dies. The container of the lost task is removed.
-        node::signal_pod(&pod, "SIGKILL").await?;
+        node::crash_container(&node::main_container_id(&pod)?).await?;
         let new = marathon
             .wait_for_healthy_task("/e2e-podded", Some(&old.id))
             .await?;
@@ -88,7 +88,7 @@ fn apps_run_in_the_slaves_pods_and_end_with_them() -> Result {
         .await?;
 
         // Only the engine dies. It restarts, and so does the app.
-        node::signal_container(&node::container_id(&pod, "docker")?, "SIGKILL").await?;
+        node::crash_container(&node::container_id(&pod, "docker")?).await?;
         let last = marathon
             .wait_for_healthy_task("/e2e-podded", Some(&new.id))
             .await?;

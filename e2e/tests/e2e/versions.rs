@@ -32,7 +32,7 @@ pub async fn replace_what_dies(fixture: &Fixture, zookeeper: &str, mesos: &str) 
     let marathon = Marathon::at_node_port(&fixture.cluster).await?;
     let old = marathon.start_app(fixture, "/e2e-older").await?;
     let slave = cloud.pods(Some("slave")).await?.pop().context("no slave")?;
-    node::signal_pod(&slave, "SIGKILL").await?;
+    node::crash_container(&node::main_container_id(&slave)?).await?;
     docker::wait_until_task_is_removed(&old.id).await?;
     marathon
         .wait_for_healthy_task("/e2e-older", Some(&old.id))

@@ -17,14 +17,7 @@ impl ContainerIds {
     /// Reads the ids from a slave's work folder. It contains the tasks' sandboxes, and below `meta` the data for the recovery of tasks.
     /// Either may be removed before the other.
     pub fn read(work_dir: &Path) -> io::Result<Self> {
-        let mut folders = vec![work_dir.to_owned(), work_dir.join("meta")];
-        for below in ["slaves", "frameworks", "executors", "runs"] {
-            let inner: io::Result<Vec<_>> = folders
-                .iter()
-                .map(|folder| subfolders(&folder.join(below)))
-                .collect();
-            folders = inner?.concat();
-        }
+        let folders = [runs(work_dir)?, runs(&work_dir.join("meta"))?].concat();
         let names = folders.iter().filter_map(|run| run.file_name()?.to_str());
         Ok(Self(names.map(str::to_owned).collect()))
     }
@@ -40,6 +33,19 @@ impl ContainerIds {
             .strip_prefix("mesos-")
             .is_some_and(|rest| !rest.contains('/') && rest.split('.').any(|part| self.0.contains(part)))
     }
+}
+
+/// The directories of all runs of all executors, below a slave's work directory or below its `meta`.
+pub(super) fn runs(root: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut folders = vec![root.to_owned()];
+    for below in ["slaves", "frameworks", "executors", "runs"] {
+        let inner: io::Result<Vec<_>> = folders
+            .iter()
+            .map(|folder| subfolders(&folder.join(below)))
+            .collect();
+        folders = inner?.concat();
+    }
+    Ok(folders)
 }
 
 /// The subfolders of a folder, without links such as `latest`; empty if the folder does not exist.

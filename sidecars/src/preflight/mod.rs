@@ -2,6 +2,7 @@
 //!
 //! - `docker_wrapper` and `image` look for the programs of the slave's image, and `install` adds others.
 //! - `work_folder`, `container_ids` and `identity` read what the slave's previous life has left.
+//! - `processes` tells the slave's processes from those of its node or pod.
 //! - `engine` talks to Docker, and `hostname` finds where that publishes ports.
 //! - `check` uses all of these before the slave starts, and `start` starts it.
 //! - `readiness` is the probe of the running slave.
@@ -16,6 +17,7 @@ mod hostname;
 mod identity;
 mod image;
 mod install;
+mod processes;
 mod readiness;
 mod start;
 mod start_engine;
@@ -30,7 +32,7 @@ use clap::{Args, Subcommand};
 use mesoscloud_common::cloud::message;
 use mesoscloud_common::cloud::names::PULL_SECRETS_DIR;
 use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
-use rustix::process::{Pid, Signal};
+use rustix::process::{Signal, kill_process};
 
 use self::check::{Check, TERMINATION_LOG};
 use self::engine::Engine;
@@ -94,7 +96,7 @@ pub enum Preflight {
         #[arg(long, env = "MESOS_WORK_DIR")]
         work_dir: Option<PathBuf>,
     },
-    /// Makes the slave in this container, which is process 1, unregister and exit, and waits for that.
+    /// Makes the slave in this container, which is its first process, unregister and exit, and waits for that.
     Leave,
 }
 
@@ -142,7 +144,7 @@ pub async fn run(command: Preflight) -> Result<(), String> {
             args,
         } => {
             let locked = work_folder::lock_for_slave(&work_dir, address.socket()).await;
-            or_report(locked.and_then(|_locked| Err(start::start(&run_dir, &args))))
+            or_report(locked.and_then(|_locked| Err(start::start(&run_dir, &work_dir, &args))))
         }
         Preflight::Registered { address, work_dir } => {
             readiness::probe(address.socket(), work_dir.as_deref()).await
@@ -164,7 +166,8 @@ fn report(failures: &[PreflightFailure], termination_log: &Path) -> String {
 /// On SIGUSR1 the slave unregisters, so that the master removes it at once instead of after 75 s, ends its executors, and exits (Mesos
 /// 0.28.1, src/slave/slave.cpp:178-188, 689-743). That also ends this container.
 async fn leave() -> Result<(), String> {
-    rustix::process::kill_process(Pid::INIT, Signal::USR1)
+    processes::first_in_container(Path::new("/proc"))
+        .and_then(|slave| Ok(kill_process(slave, Signal::USR1)?))
         .map_err(|error| format!("failed to send the slave a signal to unregister: {error}"))?;
     pending().await
 }

@@ -1,4 +1,4 @@
-//! `preflight start`: starts the slave. It is process 1 of the slave's container, and is replaced by the slave.
+//! `preflight start`: starts the slave. It is the first process of the slave's container, and is replaced by the slave.
 //!
 //! Mesos only starts its Docker containerizer if `/proc/mounts` lists a cgroup v1 hierarchy for `cpu` (src/docker/docker.cpp:114), which
 //! nodes with cgroup v2 do not have. Mesos does not use the hierarchy, because Docker sets the limits of tasks. So this process mounts a
@@ -13,13 +13,17 @@ use std::process::{Command, id};
 use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 use rustix::mount::mount_bind;
 
-use super::image;
+use super::install::unusable;
+use super::{image, processes};
 
 /// Entrypoint of mesoscloud's images. It sets up credentials from `SECRET`, and then starts its arguments.
 const ENTRYPOINT: &str = "/entrypoint.sh";
 
 /// Starts the slave, with `args` if there are any. Returns only if that fails.
-pub fn start(run_dir: &Path, args: &[String]) -> PreflightFailure {
+pub fn start(run_dir: &Path, work_dir: &Path, args: &[String]) -> PreflightFailure {
+    if let Err(error) = processes::forget_executors(work_dir) {
+        return unusable(work_dir, &error);
+    }
     let (slave, args): (PathBuf, _) = match args.split_first() {
         Some((program, args)) => (program.into(), args),
         // Otherwise the program may be in the image's PATH.

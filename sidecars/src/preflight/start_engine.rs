@@ -29,8 +29,8 @@ pub fn start_engine(args: &[String]) -> PreflightFailure {
     if let Some(failure) = full_disk(Path::new(DATA)) {
         return failure;
     }
-    // The first process of a container inherits orphaned processes, and the engine would never reap them.
-    let mut command = match image::find("docker-init") {
+    // Process 1 inherits orphaned processes, and the engine would never reap them. If the pod shares its processes, Kubernetes does that.
+    let mut command = match image::find("docker-init").filter(|_| id() == 1) {
         Some(init) => {
             let mut command = Command::new(init);
             command.args(["--", "dockerd"]);

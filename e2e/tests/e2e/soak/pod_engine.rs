@@ -5,6 +5,7 @@ use mesoscloud_e2e::pod::pod_address;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Result, node, test};
 use serde_json::json;
+use tokio::try_join;
 
 use crate::assert_contains_all;
 use crate::pod_engine::{only_slave, settings_with_pod_engine};
@@ -40,6 +41,21 @@ fn the_number_of_slaves_on_a_node_can_change() -> Result {
                 .ok_or(format!("{tasks:?}")))
         })
         .await
+    })
+}
+
+#[test]
+fn mesos_checks_the_health_of_docker_apps() -> Result {
+    test("pod_engine_checked", async |fixture| {
+        fixture
+            .run_small_cloud("checked", settings_with_pod_engine().await?)
+            .await?;
+        let marathon = Marathon::at_node_port(&fixture.cluster).await?;
+        try_join!(
+            marathon.pass_check_of_mesos(fixture, "/e2e-mesos-http", "MESOS_HTTP"),
+            marathon.pass_check_of_mesos(fixture, "/e2e-mesos-tcp", "MESOS_TCP"),
+        )
+        .map(drop)
     })
 }
 

@@ -1,6 +1,6 @@
 //! A slave's pod. [`crate::objects::pod`] completes it as it does all others.
 
-use k8s_openapi::api::core::v1::PodTemplateSpec;
+use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec};
 use mesoscloud_common::cloud::names::SLAVE_INDEX_LABEL;
 use mesoscloud_crds::spec::{Containerizer, Engine};
 use serde_json::{Value, json};
@@ -138,10 +138,27 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
         "volumes": [{"name": "run", "emptyDir": {}}, engine.volumes, extra_volumes],
     }});
     let mut template = pod::template(inputs, COMPONENT, &spec.pod, template);
+    if let Some(pod) = template.spec.as_mut().filter(|_| with_docker) {
+        show_docker_processes(pod, spec.engine);
+    }
     if let Some(labels) = template.metadata.as_mut().and_then(|m| m.labels.as_mut()) {
         labels.insert(SLAVE_INDEX_LABEL.to_owned(), index.to_string());
     }
     template
+}
+
+/// Lets the slave see the processes of its Docker engine. For an HTTP or TCP health check, Mesos' executor enters the network of the task's
+/// container through the process id that Docker reports (src/checks/checker_process.cpp).
+///
+/// Kubernetes allows only one of the two settings, so one that `podOverrides` have switched on stays the only one.
+fn show_docker_processes(pod: &mut PodSpec, engine: Engine) {
+    let (setting, other) = match engine {
+        Engine::Node => (&mut pod.host_pid, pod.share_process_namespace),
+        Engine::Pod => (&mut pod.share_process_namespace, pod.host_pid),
+    };
+    if other != Some(true) {
+        setting.get_or_insert(true);
+    }
 }
 
 /// The slave's configuration.
@@ -185,14 +202,68 @@ fn environment(cloud: &ValidatedCloud, index: i32, work_dir: &str, engine: &Dock
 mod tests {
     use std::collections::BTreeMap;
 
+    use mesoscloud_common::cloud::hash::content_hash;
     use mesoscloud_crds::status::Leaders;
 
     use super::*;
     use crate::objects::inputs::Peers;
-    use crate::objects::update::Updates;
+    use crate::objects::update::{ChosenTemplate, LivePods, Updates, is_offered};
     use crate::state::fixtures::{cloud, valid_cloud};
     use crate::state::member::{program_of, variable};
     use crate::state::world::Objects;
+
+    /// The template of a slave with these settings, whose DaemonSet has the `live` one.
+    fn chosen(slaves: &Value, live: Option<LivePods<'_>>) -> ChosenTemplate {
+        let spec = json!({"slaves": slaves});
+        let inputs = Inputs {
+            cloud: &valid_cloud(spec.clone()),
+            addresses: &BTreeMap::new(),
+            leaders: &Leaders::default(),
+            live_pods: &live.into_iter().map(|live| ("slave".to_owned(), live)).collect(),
+            updates: Updates::new(&cloud(spec), "operator", None),
+            live: &Objects::default(),
+            docker_client: false,
+            operator_namespace: "system",
+            slaves: Peers::All,
+        };
+        inputs.template_of(COMPONENT, "slave", template(&inputs, 0))
+    }
+
+    #[test]
+    fn a_slave_sees_the_processes_of_its_docker_unless_configured_otherwise() {
+        let with = |engine: &str, pod: Value| json!({"engine": engine, "podOverrides": {"spec": pod}});
+        let (on, off) = (Some(true), Some(false));
+        // The settings, `hostPID`, and `shareProcessNamespace`.
+        for (slaves, expected) in [
+            (json!({"engine": "Node"}), (on, None)),
+            (json!({"engine": "Pod"}), (None, on)),
+            (json!({"containerizers": ["mesos"]}), (None, None)),
+            (with("Node", json!({"hostPID": false})), (off, None)),
+            (with("Node", json!({"shareProcessNamespace": true})), (None, on)),
+            (with("Pod", json!({"hostPID": true})), (on, None)),
+        ] {
+            let pod = chosen(&slaves, None).template.spec.unwrap();
+            assert_eq!((pod.host_pid, pod.share_process_namespace), expected, "{slaves}");
+        }
+    }
+
+    #[test]
+    fn slaves_that_do_not_see_these_processes_are_only_offered_new_pods() {
+        for engine in ["Node", "Pod"] {
+            let slaves = json!({"engine": engine});
+            let ChosenTemplate {
+                mut template,
+                mut annotations,
+                ..
+            } = chosen(&slaves, None);
+            let pod = template.spec.as_mut().unwrap();
+            (pod.host_pid, pod.share_process_namespace) = (None, None);
+            annotations.insert("mesoscloud.io/template-hash".to_owned(), content_hash(&template));
+            let now = chosen(&slaves, Some(LivePods::of(&annotations, &template, true)));
+            assert_eq!(now.template, template, "{engine}");
+            assert!(is_offered(&now.annotations), "{engine}");
+        }
+    }
 
     #[test]
     fn a_slave_leaves_the_tasks_of_others_alone_unless_configured_otherwise() {
@@ -203,19 +274,7 @@ mod tests {
             (json!({"env": own}), Some("true")),
             (json!({"containerizers": ["mesos"]}), None),
         ] {
-            let spec = json!({"slaves": slaves});
-            let inputs = Inputs {
-                cloud: &valid_cloud(spec.clone()),
-                addresses: &BTreeMap::new(),
-                leaders: &Leaders::default(),
-                live_pods: &BTreeMap::new(),
-                updates: Updates::new(&cloud(spec), "operator", None),
-                live: &Objects::default(),
-                docker_client: false,
-                operator_namespace: "system",
-                slaves: Peers::All,
-            };
-            let pod = template(&inputs, 0).spec.unwrap();
+            let pod = chosen(&slaves, None).template.spec.unwrap();
             let slave = program_of(COMPONENT, &pod).unwrap();
             let kills_orphans = variable(slave, "MESOS_DOCKER_KILL_ORPHANS");
             assert_eq!(kills_orphans, expected, "{slaves}");

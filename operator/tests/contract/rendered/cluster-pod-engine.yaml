@@ -2490,7 +2490,7 @@ metadata:
   annotations:
     mesoscloud.io/cause-hash: '3977866e62'
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 1ee27237a6
+    mesoscloud.io/template-hash: 226b998d37
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2823,6 +2823,7 @@ spec:
           readOnly: true
       nodeSelector:
         kubernetes.io/os: linux
+      shareProcessNamespace: true
       volumes:
       - emptyDir: {}
         name: run

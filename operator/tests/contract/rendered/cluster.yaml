@@ -2407,7 +2407,7 @@ metadata:
     mesoscloud.io/cause-hash: 7be67ceb1f
     mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 80d980f474
+    mesoscloud.io/template-hash: '9669678045'
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2522,6 +2522,7 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       enableServiceLinks: false
       hostNetwork: true
+      hostPID: true
       initContainers:
       - args:
         - preflight
@@ -2682,7 +2683,7 @@ metadata:
     mesoscloud.io/cause-hash: 7be67ceb1f
     mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 1bde9c850b
+    mesoscloud.io/template-hash: 91745c465d
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2797,6 +2798,7 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       enableServiceLinks: false
       hostNetwork: true
+      hostPID: true
       initContainers:
       - args:
         - preflight

@@ -2375,7 +2375,7 @@ metadata:
     mesoscloud.io/cause-hash: b07c716281
     mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 6ca04bb4cc
+    mesoscloud.io/template-hash: 27428e46f7
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2490,6 +2490,7 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       enableServiceLinks: false
       hostNetwork: true
+      hostPID: true
       initContainers:
       - args:
         - preflight
@@ -2650,7 +2651,7 @@ metadata:
     mesoscloud.io/cause-hash: b07c716281
     mesoscloud.io/host-ports: 5051 31000-32000
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: ab3823ce8f
+    mesoscloud.io/template-hash: 00913283fe
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2765,6 +2766,7 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       enableServiceLinks: false
       hostNetwork: true
+      hostPID: true
       initContainers:
       - args:
         - preflight
