@@ -209,3 +209,125 @@ async fn changes_are_sent_and_refusals_shown_at_their_place() -> Result {
     );
     Ok(())
 }
+
+#[tokio::test]
+async fn an_app_is_rolled_back_a_task_is_killed_and_a_deployment_is_stopped() -> Result {
+    let task = |id: &str, state: &str| json!({"id": id, "host": MARKUP, "state": state, "healthCheckResults": [{"alive": true}]});
+    let tasks = [task("web.1", "TASK_RUNNING"), task("web.2", "TASK_KILLING")];
+    let container = json!({"portMappings": [{"containerPort": 80, "servicePort": 10001, "protocol": "tcp"}]});
+    let web = app("/shop/web", 2, &json!({"tasks": tasks, "container": container}));
+    let playback = marathon(std::slice::from_ref(&web)).await?;
+    let unready = json!({"name": MARKUP, "taskId": "web.1", "ready": false, "lastResponse": {"status": 503}});
+    let action =
+        json!({"action": "RestartApplication", "app": "/shop/web", "readinessCheckResults": [unready]});
+    let deployment = json!({
+        "id": "d", "version": web["version"], "affectedApps": ["/shop/web"], "currentActions": [action],
+        "currentStep": 1, "totalSteps": 1,
+    });
+    playback.prepare("GET /v2/deployments", 200, json!([deployment]));
+    let (oldest, previous) = ("2025-01-01T00:00:00.000Z", "2025-06-01T00:00:00.000Z");
+    let versions = json!({"versions": [oldest, web["version"], previous]});
+    playback.prepare("GET /v2/apps/shop/web/versions", 200, versions);
+    for (version, instances) in [(oldest, 7), (previous, 5)] {
+        let definition = app("/shop/web", instances, &json!({"version": version}));
+        playback.prepare(
+            &format!("GET /v2/apps/shop/web/versions/{version}"),
+            200,
+            definition,
+        );
+    }
+    for request in [
+        "PUT /v2/apps/shop/web",
+        "DELETE /v2/apps/shop/web/tasks/web.1",
+        "DELETE /v2/deployments/d",
+    ] {
+        playback.prepare(request, 200, json!({}));
+    }
+    let mut page = Page::open(&format!("{}#/shop/web", playback.url)).await?;
+    let statuses = "[...document.querySelectorAll('.task .status')].map(e => e.innerText).join()";
+    page.wait_until(&format!("{statuses} === 'not ready,killing'"))
+        .await?;
+    let waiting =
+        format!("Waiting for 1 task to become ready. The readiness check {MARKUP} got the status 503.");
+    page.wait_until(&shows(&waiting)).await?;
+    page.wait_until(&shows("80 (service port 10001)")).await?;
+    let is_closed = "!document.querySelector('dialog')";
+
+    page.click("Versions …").await?;
+    page.wait_until(&shows("5 instances")).await?;
+    page.evaluate(
+        "{ const list = document.querySelector('select'); list.selectedIndex = 2; list.onchange(); }",
+    )
+    .await?;
+    page.wait_until(&shows("7 instances")).await?;
+    assert_eq!(page.evaluate("document.querySelectorAll('img').length").await?, 0);
+    page.click("Roll back").await?;
+    page.wait_until(is_closed).await?;
+
+    for scales in [false, true] {
+        page.click("Kill …").await?;
+        page.wait_until(&shows("Scale down to 1 instance")).await?;
+        page.evaluate(&format!(
+            "document.querySelector('[type=checkbox]').checked = {scales}"
+        ))
+        .await?;
+        page.click("Kill").await?;
+        page.wait_until(is_closed).await?;
+    }
+
+    page.click("Stop …").await?;
+    page.click("Stop").await?;
+    page.wait_until(is_closed).await?;
+    let expected = [
+        (
+            "PUT /v2/apps/shop/web?partialUpdate=true",
+            json!({"version": oldest}),
+        ),
+        ("DELETE /v2/apps/shop/web/tasks/web.1?scale=false", Value::Null),
+        ("DELETE /v2/apps/shop/web/tasks/web.1?scale=true", Value::Null),
+        ("DELETE /v2/deployments/d?force=true", Value::Null),
+    ];
+    assert_eq!(
+        playback.take_changes(),
+        expected.map(|(request, body)| (request.to_owned(), body))
+    );
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_links_of_the_original_and_of_this_page_lead_to_their_apps() -> Result {
+    let tasks =
+        json!({"tasks": [{"id": "shop_web.1", "host": "node"}, {"id": "shop_web.2", "host": "node"}]});
+    let mut apps = vec![app("/shop/web", 2, &tasks), app("/group/web", 1, &json!({}))];
+    let playback = marathon(&apps).await?;
+    let mut page = Page::open(&format!("{}#/apps/%2Fshop%2Fweb/shop_web.2", playback.url)).await?;
+    page.wait_until("document.querySelector('[aria-current=true]')?.id === 'task:shop_web.2'")
+        .await?;
+    page.evaluate("location.hash = '/deployments'").await?;
+    page.wait_until(&shows("No deployment is under way")).await?;
+    for (link, title) in [
+        ("/apps/%2Fshop%2Fweb", "Marathon: /shop/web"),
+        ("/apps?filterText=web", "Marathon"),
+        ("/apps/%2Fshop%2Fweb/debug", "Marathon: /shop/web"),
+        ("/group/%2Fshop%2F", "Marathon: /shop"),
+        ("/apps/%2fshop%2fweb/configuration?modal=x", "Marathon: /shop/web"),
+        ("/group/%2F", "Marathon"),
+        ("/group/web", "Marathon: /group/web"),
+        ("/%", "Marathon"),
+        ("/shop/web", "Marathon: /shop/web"),
+    ] {
+        page.evaluate(&format!("location.hash = '{link}'")).await?;
+        page.wait_until(&format!("document.title === '{title}'")).await?;
+    }
+
+    // Apps and groups may have the names of the original's tabs.
+    apps.extend(["/deployments", "/apps/web"].map(|id| app(id, 1, &json!({}))));
+    show(&playback, &apps);
+    playback.announce();
+    for id in ["/deployments", "/apps", "/apps/web"] {
+        page.evaluate(&format!("location.hash = '{id}'")).await?;
+        page.wait_until(&format!("document.title === 'Marathon: {id}'"))
+            .await?;
+    }
+    Ok(())
+}

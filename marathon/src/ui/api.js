@@ -6,6 +6,8 @@ const call = async (method, path, body) => {
   const answer = await fetch(`../v2/${path}`, {
     method,
     cache: "no-store",
+    // With the page's own policy some browsers send `Origin: null`, which Marathon refuses.
+    referrerPolicy: "same-origin",
     signal: AbortSignal.timeout(60e3),
     ...(body && { body: JSON.stringify(body), headers: { "Content-Type": "application/json" } }),
   });

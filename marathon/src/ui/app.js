@@ -1,19 +1,21 @@
-const taskStatus = task => {
+const taskStatus = (task, unready) => {
+  const name = (task.state ?? (task.startedAt ? "TASK_RUNNING" : "TASK_STAGING")).replace("TASK_", "").toLowerCase();
+  // A task that is being killed, or is unreachable, still has its last results.
+  if (name !== "running") return [{ staging: "info", starting: "info" }[name] ?? "busy", name];
   const results = task.healthCheckResults ?? [];
   if (results.some(result => result.alive === false)) return ["bad", "unhealthy"];
-  if (results.some(result => result.alive)) return ["good", "healthy"];
-  const name = (task.state ?? (task.startedAt ? "TASK_RUNNING" : "TASK_STAGING")).replace("TASK_", "").toLowerCase();
-  return [{ running: "good", staging: "info", starting: "info" }[name] ?? "busy", name];
+  if (unready) return ["info", "not ready"];
+  return ["good", results.some(result => result.alive) ? "healthy" : name];
 };
 
-const taskRow = (app, task) => {
-  const [style, words] = taskStatus(task);
+const taskRow = (app, task, unready, isLinked) => {
+  const [style, words] = taskStatus(task, unready);
   const failed = (task.healthCheckResults ?? []).find(result => !result.alive && result.lastFailureCause);
   const addresses = (task.ports ?? []).map(port => `${task.host}:${port}`);
   const isOld = task.version < app.versionInfo?.lastConfigChangeAt;
   return element(
     "li",
-    { id: `task:${task.id}` },
+    { id: `task:${task.id}`, "aria-current": isLinked },
     element(
       "div.row.task",
       {},
@@ -38,7 +40,13 @@ const taskRow = (app, task) => {
         {},
         task.startedAt ? ["started ", ago(task.startedAt)] : task.stagedAt ? ["launched ", ago(task.stagedAt)] : "",
       ),
-      element("div.actions", {}, element("button", { type: "button", onclick: () => showOutput(task.id) }, "Output")),
+      element(
+        "div.actions",
+        {},
+        element("button", { type: "button", onclick: () => showOutput(task.id) }, "Output"),
+        element("button", { type: "button", onclick: () => killTask(app, task) }, "Kill …"),
+      ),
+      unready && element("span.wide.dim", {}, `${describeUnready(unready)}.`),
       failed && element("span.wide.bad", {}, failed.lastFailureCause),
     ),
   );
@@ -87,7 +95,12 @@ const describeCheck = check => {
 const facts = app => {
   const ports = app.container?.portMappings ?? app.container?.docker?.portMappings ?? app.portDefinitions ?? [];
   const named = ports.map(port =>
-    [port.containerPort ?? port.port, port.name !== "default" && port.name, port.protocol !== "tcp" && port.protocol]
+    [
+      port.containerPort ?? port.port,
+      port.name !== "default" && port.name,
+      port.protocol !== "tcp" && port.protocol,
+      port.servicePort && `(service port ${port.servicePort})`,
+    ]
       .filter(Boolean)
       .join(" "),
   );
@@ -119,10 +132,13 @@ const facts = app => {
   );
 };
 
-const appPage = listed => {
+/** The page of an app. `view` may be the id of a task, which is highlighted. */
+const appPage = (listed, view) => {
   const details = state.details?.id === listed.id ? state.details : null;
   const app = details ?? listed;
   const tasks = (details?.tasks ?? []).toSorted((a, b) => byName(a.id, b.id));
+  const deployments = state.deployments.filter(deployment => deployment.affectedApps?.includes(app.id));
+  const unready = new Map(deployments.flatMap(unreadyResults).map(result => [result.taskId, result]));
   const action = (name, run) => element("button", { type: "button", onclick: () => run(app) }, name);
   const changes = app.instances
     ? [action("Scale …", scale), action("Restart …", restart), action("Suspend …", suspend)]
@@ -139,24 +155,25 @@ const appPage = listed => {
         {},
         changes,
         action("Edit …", edit),
+        action("Versions …", showVersions),
         action("Delete …", () => remove(app.id, [app])),
       ),
     ),
     notices(app),
-    deploymentList(state.deployments.filter(deployment => deployment.affectedApps?.includes(app.id))),
+    deploymentList(deployments),
     element("h2", {}, "Tasks"),
     element(
       "ul.card",
       {},
       tasks.length
-        ? tasks.map(task => taskRow(app, task))
+        ? tasks.map(task => taskRow(app, task, unready.get(task.id), task.id === view))
         : element(
             "li.empty.dim",
             {},
             !details ? "Reading …" : app.instances ? "No task is running at the moment." : "The app is suspended: it has no tasks.",
           ),
     ),
-    element("h2", {}, "Definition"),
+    element("h2", { id: "definition" }, "Definition"),
     facts(app),
   ];
 };

@@ -41,6 +41,16 @@ const appRow = app => {
   return element("li", { id: `app:${app.id}` }, row);
 };
 
+/** How many tasks a deployment waits for, and why it waits for the first. */
+const readinessNote = deployment => {
+  const results = unreadyResults(deployment);
+  const tasks = new Set(results.map(result => result.taskId));
+  return (
+    tasks.size > 0 &&
+    element("span.wide.dim", {}, `Waiting for ${plural(tasks.size, "task")} to become ready. ${describeUnready(results[0])}.`)
+  );
+};
+
 const deploymentRow = deployment =>
   element(
     "li",
@@ -55,7 +65,13 @@ const deploymentRow = deployment =>
         " ",
         element("span.dim", {}, `step ${deployment.currentStep} of ${deployment.totalSteps}, began `, ago(deployment.version)),
       ),
-      element("div.actions", {}, element("button", { type: "button", onclick: () => rollBack(deployment) }, "Roll back …")),
+      element(
+        "div.actions",
+        {},
+        element("button", { type: "button", onclick: () => stopDeployment(deployment) }, "Stop …"),
+        element("button", { type: "button", onclick: () => rollBack(deployment) }, "Roll back …"),
+      ),
+      readinessNote(deployment),
     ),
   );
 
@@ -79,6 +95,11 @@ const path = id =>
       .slice(1, -1)
       .map((name, index, names) => [" / ", linkTo(`/${names.slice(0, index + 1).join("/")}`, "a", name)]),
   );
+
+const deploymentsPage = () => [
+  path("/"),
+  deploymentList(state.deployments) || element("p.card.empty", {}, "No deployment is under way."),
+];
 
 /** The apps of a group that the search finds. */
 const groupPage = group => {

@@ -131,3 +131,31 @@ const rollBack = deployment =>
     ),
     send: () => call("DELETE", `deployments/${deployment.id}`),
   });
+
+const stopDeployment = deployment =>
+  openForm({
+    title: "Stop this deployment?",
+    action: "Stop",
+    style: "danger",
+    content: element(
+      "p",
+      {},
+      `${listed(deployment.affectedApps ?? [], 9)}: the apps keep their new definitions. Tasks that have not been replaced yet keep running.`,
+    ),
+    send: () => call("DELETE", `deployments/${deployment.id}?force=true`),
+  });
+
+const killTask = (app, task) => {
+  const scales = element("input", { type: "checkbox" });
+  openForm({
+    title: "Kill this task?",
+    action: "Kill",
+    style: "danger",
+    content: [
+      element("p", {}, element("code", {}, task.id), ` on ${task.host}`),
+      element("p", {}, "Marathon starts another task in its place, unless you scale the app down."),
+      app.instances > 0 && element("label.option", {}, scales, `Scale down to ${plural(app.instances - 1, "instance")}`),
+    ],
+    send: force => call("DELETE", `apps/${pathOf(app.id)}/tasks/${encodeURIComponent(task.id)}?scale=${scales.checked}${force}`),
+  });
+};

@@ -2,30 +2,34 @@ const main = document.querySelector("main");
 const search = document.getElementById("search");
 
 /** The id of the app or group that is open. It is in the page's address, so that it can be shared. */
-const opened = () => {
-  try {
-    return decodeURIComponent(location.hash.slice(1)) || "/";
-  } catch {
-    return "/";
-  }
-};
+const opened = () => route(location.hash).id;
 const go = id => {
   location.hash = encodeURI(id);
 };
 
+/** Whether the page has scrolled to the part that its link refers to. */
+let hasScrolled = false;
+
 const draw = () => {
-  const id = opened();
+  const { id, view } = route(location.hash);
   const app = state.apps?.find(app => app.id === id);
   document.title = id === "/" ? "Marathon" : `Marathon: ${id}`;
-  if (state.apps) blendContent(main, [...element("div", {}, app ? appPage(app) : groupPage(id)).childNodes]);
+  if (!state.apps) return;
+  const content = app ? appPage(app, view) : view === "deployments" ? deploymentsPage() : groupPage(id);
+  blendContent(main, [...element("div", {}, content).childNodes]);
+  // The tasks arrive later, and move what is below them.
+  if (hasScrolled || state.details?.id !== id) return;
+  document.getElementById(view === "configuration" ? "definition" : `task:${view}`)?.scrollIntoView({ block: "center" });
+  hasScrolled = true;
 };
 
 window.onhashchange = event => {
   shownRows = ROWS;
-  draw();
+  hasScrolled = false;
   scrollTo(0, 0);
+  draw();
   // Those who use the keyboard come back to where they were.
-  const before = decodeURIComponent(new URL(event.oldURL).hash.slice(1));
+  const before = route(new URL(event.oldURL).hash).id;
   document.getElementById(`app:${before}`)?.querySelector("a").focus();
   readDetails().then(draw, refreshSoon);
 };
@@ -33,7 +37,8 @@ window.onhashchange = event => {
 search.oninput = () => {
   shownRows = ROWS;
   // The search finds apps of all groups.
-  if (opened() !== "/") go("/");
+  const { id, view } = route(location.hash);
+  if (id !== "/" || view) go("/");
   else draw();
 };
 search.onkeydown = event => {

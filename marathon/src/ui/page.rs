@@ -13,6 +13,8 @@ const SCRIPT: &str = concat!(
     include_str!("output.js"),
     include_str!("apps.js"),
     include_str!("app.js"),
+    include_str!("versions.js"),
+    include_str!("links.js"),
     include_str!("main.js"),
 );
 

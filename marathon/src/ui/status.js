@@ -55,3 +55,9 @@ const deed = deployment => {
   const deeds = [...byVerb].map(([verb, actions]) => `${verb} ${listed(actions.map(action => action.app ?? action.pod))}`);
   return deeds.join("; ") || `Changing ${listed(deployment.affectedApps ?? [])}`;
 };
+
+/** The results of the readiness checks that keep a deployment waiting. */
+const unreadyResults = deployment =>
+  (deployment.currentActions ?? []).flatMap(action => action.readinessCheckResults ?? []).filter(result => !result.ready);
+const describeUnready = ({ name, lastResponse }) =>
+  `The readiness check ${name} ${lastResponse ? `got the status ${lastResponse.status}` : "has not got a response"}`;
