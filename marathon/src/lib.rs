@@ -27,6 +27,7 @@ use tokio::time::timeout;
 use crate::leader::driver::Masters;
 use crate::leader::election::{Candidate, Leadership};
 use crate::leader::metrics::Metrics;
+use crate::server::connections::{self, Connections};
 use crate::server::leader_proxy::LeaderProxy;
 use crate::server::tls::Certificate;
 use crate::settings::Settings;
@@ -72,15 +73,24 @@ async fn run() -> Result<(), String> {
     let (leadership, known) = watch::channel(Leadership::Following(None));
     let (shutdown, ends) = watch::channel(false);
     let metrics = Arc::new(Metrics::default());
-    let proxy = LeaderProxy::new(Arc::clone(&settings), known, Arc::clone(&metrics));
+    let connections = Connections::new(connections::raise_limit());
+    let proxy = Arc::new(LeaderProxy::new(&settings, known, Arc::clone(&metrics)));
+    let serve = |listener, certificate| {
+        let (connections, proxy) = (Arc::clone(&connections), Arc::clone(&proxy));
+        tokio::spawn(server::listener::run(
+            listener,
+            certificate,
+            connections,
+            proxy,
+            ends.clone(),
+        ))
+    };
     if let (Some(certificate), Some(key)) = (&settings.ssl_certificate_path, &settings.ssl_key_path) {
         let certificate = Certificate::open(certificate.clone(), key.clone())?;
         let listener = listen(&format!("{}:{}", settings.https_address, settings.https_port)).await?;
-        let server =
-            server::listener::run(listener, Some(Arc::new(certificate)), proxy.clone(), ends.clone());
-        tokio::spawn(server);
+        serve(listener, Some(Arc::new(certificate)));
     }
-    let mut server = tokio::spawn(server::listener::run(listener, None, proxy, ends.clone()));
+    let mut server = serve(listener, None);
     let candidate = Candidate {
         settings,
         ensemble,

@@ -94,6 +94,11 @@ pub struct Settings {
     /// user:password, without which only /ping and /metrics answer
     #[arg(long, env = "MESOSPHERE_HTTP_CREDENTIALS", hide_env_values = true)]
     pub http_credentials: Option<String>,
+    /// The DNS names by which clients may address Marathon, such as marathon.example.com,*.example.org. This protects a Marathon without
+    /// a password from DNS rebinding. IP addresses, names without a dot, and those below .local, .localhost, .internal and .svc are
+    /// always allowed [default: all names]
+    #[arg(long, value_delimiter = ',')]
+    pub http_allowed_hosts: Vec<String>,
     /// The name with which Marathon registers as a framework
     #[arg(long, default_value = "marathon")]
     pub framework_name: String,

@@ -13,7 +13,11 @@ impl ApiRequest {
         match (self.method(), path) {
             ("GET", []) => {
                 let state = self.leader.state.lock().await;
-                Ok(ok(&state.deployments.iter().map(Deployment::to_json).collect()))
+                Ok(ok(&state
+                    .deployments
+                    .iter()
+                    .map(Deployment::to_json)
+                    .collect::<Vec<_>>()))
             }
             ("DELETE", [id]) if self.parameters.is_set("force") => {
                 let mut state = self.leader.state.lock().await;

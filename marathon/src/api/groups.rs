@@ -8,7 +8,7 @@ use mesoscloud_marathon_api::schema;
 use serde_json::json;
 
 use super::request::{ApiRequest, ApiResult, deployed, ok, wrong_method};
-use super::views::app_json;
+use super::views::{AppView, Embed};
 use crate::engine::tree::RootGroup;
 use crate::error::ApiError;
 
@@ -55,7 +55,7 @@ impl ApiRequest {
         let state = self.leader.state.lock().await;
         let show = |app: &App| {
             let has_apps = has("apps") || !details.is_empty();
-            has_apps.then(|| app_json(&state, app, &details))
+            has_apps.then(|| json!(AppView::new(&state, app, Embed::of(details.iter().copied()))))
         };
         let shown = state.root().to_json(id, has("groups"), &show);
         Ok(ok(

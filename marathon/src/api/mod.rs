@@ -1,13 +1,21 @@
 //! Marathon's REST API. Only the leader serves it. Begin with [`routes`].
 
+mod app_route;
+mod app_update;
 mod apps;
 mod deployments;
 mod groups;
+mod info;
+mod json;
+mod media_type;
 mod output;
 mod parameters;
 mod pods;
+mod queue;
 pub mod request;
 pub mod routes;
 mod tasks;
+#[cfg(test)]
+mod tests;
 mod ui;
 mod views;

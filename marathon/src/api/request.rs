@@ -3,13 +3,14 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use axum::body::{Body, Bytes};
+use axum::body::Bytes;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use http_body_util::BodyExt as _;
+use serde::{Serialize, Serializer as _};
 use serde_json::{Value, json};
 
+use super::media_type::{self, JSON};
 use super::parameters::Parameters;
 use crate::engine::State;
 use crate::engine::deployment::Deployment;
@@ -17,32 +18,10 @@ use crate::engine::tree::RootGroup;
 use crate::error::ApiError;
 use crate::leader::leadership::Leader;
 
-pub const JSON: &str = "application/json";
 const DEPLOYMENT_ID: HeaderName = HeaderName::from_static("marathon-deployment-id");
-/// How large a request can be. A group with thousands of apps fits into it.
-const MAX_BODY_SIZE: usize = 4 << 20;
 
-/// The answer to a request, or why it is refused.
+/// The response to a request, or why it is rejected.
 pub type ApiResult = Result<Response, ApiError>;
-
-/// The whole body of a request, unless it is too large.
-pub async fn read_body(mut body: Body) -> Result<Vec<u8>, ApiError> {
-    let (mut read, mut size) = (Vec::new(), 0);
-    while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error.to_string()))?;
-        let data = frame.into_data().unwrap_or_default();
-        size += data.len();
-        // The rest is read, but not kept: a client does not see the answer while it still sends.
-        if size <= MAX_BODY_SIZE {
-            read.extend_from_slice(&data);
-        }
-    }
-    if size > MAX_BODY_SIZE {
-        let message = format!("the request has {size} bytes, but can have at most {MAX_BODY_SIZE}");
-        return Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message));
-    }
-    Ok(read)
-}
 
 pub struct ApiRequest {
     pub leader: Arc<Leader>,
@@ -53,6 +32,16 @@ pub struct ApiRequest {
 }
 
 impl ApiRequest {
+    pub fn new(leader: Arc<Leader>, peer: SocketAddr, parts: Parts, body: Bytes) -> Self {
+        Self {
+            leader,
+            parameters: Parameters::of(&parts.uri),
+            parts,
+            peer,
+            body,
+        }
+    }
+
     /// The method. HEAD is answered as GET, without the body.
     pub fn method(&self) -> &str {
         match self.parts.method.as_str() {
@@ -65,34 +54,18 @@ impl ApiRequest {
         self.parts.uri.path()
     }
 
-    /// Whether the client accepts this type of content. Without the header it accepts everything.
     pub fn accepts(&self, kind: &str) -> bool {
-        let headers = self.parts.headers.get_all(header::ACCEPT).iter();
-        let mut accepted = headers.filter_map(|value| value.to_str().ok()).peekable();
-        let main = kind.split('/').next().unwrap_or_default();
-        accepted.peek().is_none()
-            || accepted.flat_map(|value| value.split(',')).any(|value| {
-                let value = value.split(';').next().unwrap_or_default().trim();
-                value == kind || value == "*/*" || value.strip_suffix("/*") == Some(main)
-            })
+        media_type::accepts(&self.parts.headers, kind)
     }
 
     /// The body, which must be JSON.
     pub fn json(&self) -> Result<Value, ApiError> {
         let kind = self.parts.headers.get(header::CONTENT_TYPE);
-        if kind.is_some_and(|kind| !kind.as_bytes().starts_with(b"application/json")) {
+        if kind.is_some_and(|kind| !kind.as_bytes().to_ascii_lowercase().starts_with(JSON.as_bytes())) {
             let message = "Unsupported Media Type";
             return Err(ApiError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
         }
-        serde_json::from_slice(&self.body).map_err(|error| {
-            let message = if self.body.is_empty() {
-                "Please specify data in JSON format"
-            } else {
-                "Invalid JSON"
-            };
-            let body = json!({"message": message, "details": error.to_string()});
-            ApiError::with_body(StatusCode::BAD_REQUEST, body)
-        })
+        super::json::parse(&self.body)
     }
 
     /// Changes groups and apps as `Leader::change` does.
@@ -118,22 +91,23 @@ impl ApiRequest {
     }
 }
 
-pub fn ok(body: &Value) -> Response {
-    ([(header::CONTENT_TYPE, JSON)], body.to_string()).into_response()
+pub fn ok(body: &impl Serialize) -> Response {
+    json_response(serde_json::to_vec(body))
 }
 
-/// Answers with an object that has only a list. Each of its values becomes text at once, because thousands of them would take ten
-/// times as much memory.
-pub fn listed(name: &str, values: impl Iterator<Item = Value>) -> Response {
-    let mut text = format!("{{{}:[", json!(name));
-    for (index, value) in values.enumerate() {
-        if index > 0 {
-            text.push(',');
-        }
-        text.push_str(&value.to_string());
+/// Responds with an object that has only a list. Each item becomes text before the next one is built.
+pub fn listed(name: &str, items: impl Iterator<Item = impl Serialize>) -> Response {
+    let mut text = format!("{{{}:", json!(name)).into_bytes();
+    let written = serde_json::Serializer::new(&mut text).collect_seq(items);
+    text.push(b'}');
+    json_response(written.map(|()| text))
+}
+
+fn json_response(text: serde_json::Result<Vec<u8>>) -> Response {
+    match text {
+        Ok(text) => ([(header::CONTENT_TYPE, JSON)], text).into_response(),
+        Err(error) => ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
     }
-    text.push_str("]}");
-    ([(header::CONTENT_TYPE, JSON)], text).into_response()
 }
 
 /// What a change answers.

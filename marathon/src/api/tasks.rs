@@ -1,118 +1,178 @@
-//! `/v2/tasks`, the tasks of an app and the delays of `/v2/queue`.
+//! `/v2/tasks` and the tasks of an app (`TasksResource.scala`, `AppTasksResource.scala`, `TaskKiller.scala`).
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
-use axum::response::IntoResponse as _;
+use axum::response::Response;
+use mesoscloud_marathon_api::error::ValidationError;
 use mesoscloud_marathon_api::id;
 use serde_json::{Value, json};
 
+use super::app_route::wildcard;
+use super::parameters::Parameters;
 use super::request::{ApiRequest, ApiResult, deployed, listed, ok, wrong_method};
+use crate::engine::State;
 use crate::engine::task::Task;
 use crate::engine::tree::RootGroup;
 use crate::error::ApiError;
 
 impl ApiRequest {
-    /// Answers `/v2/apps/APP/tasks` and `/v2/apps/APP/tasks/TASK`.
-    pub async fn answer_app_tasks(&self, app: &str, task: Option<&str>) -> ApiResult {
-        let state = self.leader.state.lock().await;
-        if !state.apps.contains_key(app) {
-            return Err(ApiError::unknown_app(app));
-        }
-        let mut tasks = state.tasks_of(app);
-        tasks.retain(|other| task.is_none_or(|id| other.id == id));
-        match (self.method(), task) {
-            ("GET", None) => Ok(listed("tasks", tasks.into_iter().map(Task::to_json))),
-            ("DELETE", Some(id)) if tasks.is_empty() => {
-                let message = format!("Task '{id}' does not exist");
-                Err(ApiError::new(StatusCode::NOT_FOUND, message).with_details())
-            }
-            ("DELETE", _) => {
-                tasks.retain(|other| task.is_some() || self.parameters.selects_host(&other.host));
-                let ids: Vec<String> = tasks.into_iter().map(|task| task.id.clone()).collect();
-                drop(state);
-                self.kill_tasks(&ids, task.is_some()).await
-            }
-            _ => Err(wrong_method()),
-        }
-    }
-
-    /// Answers a request below `/v2/tasks`.
+    /// Handles a request below `/v2/tasks`.
     pub async fn answer_tasks(&self, path: &[&str]) -> ApiResult {
-        let state = self.leader.state.lock().await;
         match (self.method(), path) {
-            ("GET", []) => {
-                let wanted = self.parameters.text("status");
-                let tasks = state.tasks.values().filter(|task| match wanted {
-                    Some("running") => task.is_running(),
-                    Some("staging") => task.is_staging(),
-                    wanted => wanted.is_none(),
-                });
-                let tasks = tasks.map(|task| {
-                    let mut shown = task.to_json();
-                    if let Some(app) = state.apps.get(&task.app) {
-                        shown["servicePorts"] = json!(app.service_ports());
-                    }
-                    shown
-                });
-                Ok(listed("tasks", tasks))
-            }
+            ("GET", []) => Ok(list(&*self.leader.state.lock().await, &self.parameters)),
             ("POST", ["delete"]) => {
-                drop(state);
+                let kill = Kill::read(&self.parameters)?;
                 let body = self.json()?;
-                let ids = body["ids"].as_array().into_iter().flatten();
-                let ids: Vec<String> = ids.filter_map(Value::as_str).map(str::to_owned).collect();
-                // Between its app's id and the rest, the id of a task has a dot.
-                if let Some(id) = ids.iter().find(|id| !id.contains('.')) {
-                    let reason = format!("taskId {id} no valid identifier (of class java.lang.String)");
-                    let message = format!("Invalid task id '{id}'. [{reason}]");
-                    return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
-                }
-                self.kill_tasks(&ids, false).await
+                kill.by_ids(&mut *self.leader.state.lock().await, &body)
             }
             _ => Err(wrong_method()),
         }
     }
+}
 
-    /// Kills tasks. With `scale`, their apps get as many instances fewer; otherwise others take their place. The answer shows
-    /// the tasks, or the one task if `is_single`.
-    async fn kill_tasks(&self, ids: &[String], is_single: bool) -> ApiResult {
-        let mut state = self.leader.state.lock().await;
-        let tasks = ids.iter().filter_map(|id| state.tasks.get(id).cloned());
-        let tasks: Vec<Task> = tasks.collect();
-        let shown: Vec<Value> = tasks.iter().map(Task::to_json).collect();
-        let answer = if self.parameters.is_set("scale") {
+/// The tasks of all apps. Those of deleted apps are left out, although they may not have ended yet.
+pub fn list(state: &State, parameters: &Parameters) -> Response {
+    let has_status = |wanted: &str| {
+        let mut given = parameters.all("status").chain(parameters.all("status[]"));
+        given.any(|status| status.eq_ignore_ascii_case(wanted))
+    };
+    let (running, staging) = (has_status("running"), has_status("staging"));
+    let is_wanted = move |task: &&Task| {
+        running && task.is_running() || staging && task.is_staging() || !(running || staging)
+    };
+    let tasks = state.apps.values().flat_map(|app| {
+        let ports = app.service_ports();
+        state.tasks.of(&app.id).filter(is_wanted).map(move |task| {
+            let mut shown = task.to_json();
+            shown["servicePorts"] = json!(ports);
+            shown
+        })
+    });
+    listed("tasks", tasks)
+}
+
+/// The tasks of an app, or of all apps in a group.
+pub fn list_of(state: &State, app: &str) -> ApiResult {
+    let Some(group) = wildcard(app) else {
+        return Ok(listed("tasks", tasks_of(state, app)?.map(Task::to_json)));
+    };
+    if !state.groups.contains_key(group) {
+        return Err(ApiError::unknown_group(group).with_details());
+    }
+    let apps = state.apps.keys().filter(|app| id::is_below(app, group));
+    Ok(listed(
+        "tasks",
+        apps.flat_map(|app| state.tasks.of(app)).map(Task::to_json),
+    ))
+}
+
+fn tasks_of<'a>(state: &'a State, app: &str) -> Result<impl Iterator<Item = &'a Task> + use<'a>, ApiError> {
+    let tasks = state.apps.contains_key(app).then(|| state.tasks.of(app));
+    tasks.ok_or_else(|| ApiError::unknown_app(app))
+}
+
+/// What a request that kills tasks wants besides.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kill {
+    /// Each task is replaced when it has ended.
+    Replace,
+    /// The tasks are forgotten, so new instances replace them at once.
+    Wipe,
+    /// Their apps get as many instances fewer.
+    Scale { force: bool },
+}
+
+impl Kill {
+    pub fn read(parameters: &Parameters) -> Result<Self, ApiError> {
+        let force = parameters.is_set("force");
+        match (parameters.is_set("scale"), parameters.is_set("wipe")) {
+            (false, false) => Ok(Self::Replace),
+            (false, true) => Ok(Self::Wipe),
+            (true, false) => Ok(Self::Scale { force }),
+            (true, true) => {
+                let message = "You cannot use scale and wipe at the same time.";
+                Err(ApiError::new(StatusCode::BAD_REQUEST, message))
+            }
+        }
+    }
+
+    /// Kills the tasks of an app that run on `host`. Without a host, and with `*`, it kills all.
+    pub fn all_of(self, state: &mut State, app: &str, host: Option<&str>) -> ApiResult {
+        let is_meant = |task: &&Task| host.is_none_or(|host| host == "*" || host == task.host);
+        let tasks: Vec<&Task> = tasks_of(state, app)?.filter(is_meant).collect();
+        let shown = listed("tasks", tasks.iter().map(|task| task.to_json()));
+        self.apply(state, ids(&tasks), shown)
+    }
+
+    /// Kills one task of an app.
+    pub fn one_of(self, state: &mut State, app: &str, id: &str) -> ApiResult {
+        let task = tasks_of(state, app)?.find(|task| task.id == id).ok_or_else(|| {
+            ApiError::new(StatusCode::NOT_FOUND, format!("Task '{id}' does not exist")).with_details()
+        })?;
+        let shown = ok(&BTreeMap::from([("task", task.to_json())]));
+        self.apply(state, ids(&[task]), shown)
+    }
+
+    /// Kills the tasks whose ids the body lists. Those that do not exist are ignored.
+    pub fn by_ids(self, state: &mut State, body: &Value) -> ApiResult {
+        let tasks = read_ids(body)?.into_iter().filter_map(|id| state.tasks.get(id));
+        let tasks: Vec<&Task> = tasks.filter(|task| state.apps.contains_key(&task.app)).collect();
+        let shown = listed("tasks", tasks.iter().map(|task| task.to_json()));
+        self.apply(state, ids(&tasks), shown)
+    }
+
+    /// `shown` shows the tasks as they were before. It is the response unless there is a deployment.
+    fn apply(self, state: &mut State, ids: Vec<String>, mut shown: Response) -> ApiResult {
+        if let Self::Scale { force } = self {
+            let mut counts = BTreeMap::<String, i32>::new();
+            // The others are no instances any more, and scaling for them would cost a task that nobody has named.
+            let tasks = ids.iter().filter_map(|id| state.tasks.get(id));
+            for task in tasks.filter(|task| task.killed_at.is_none() && !task.is_inactive) {
+                *counts.entry(task.app.clone()).or_default() += 1;
+            }
             let scaling = |root: &mut RootGroup| {
-                for task in &tasks {
-                    if let Some(app) = root.apps.get_mut(&task.app) {
-                        app.instances = (app.instances - 1).max(0);
+                for (app, count) in counts {
+                    if let Some(app) = root.apps.get_mut(&app) {
+                        app.instances = (app.instances - count).max(0);
                     }
                 }
                 Ok(())
             };
-            deployed(&self.change(&mut state, "/", scaling)?)
-        } else if is_single {
-            ok(&json!({"task": shown.first()}))
-        } else {
-            ok(&json!({"tasks": shown}))
-        };
-        for id in ids {
-            state.kill_task(id);
+            shown = deployed(&state.change("/", force, scaling)?);
         }
-        Ok(answer)
+        for id in &ids {
+            if self == Self::Wipe {
+                state.wipe_task(id);
+            } else {
+                state.kill_task(id);
+            }
+        }
+        Ok(shown)
     }
+}
 
-    /// Answers `DELETE /v2/queue/APP/delay`.
-    pub async fn delete_delay(&self, app: &[&str]) -> ApiResult {
-        let id = id::resolve("/", &app.join("/"));
-        let mut state = self.leader.state.lock().await;
-        if state
-            .apps
-            .get(&id)
-            .is_none_or(|app| state.missing_tasks(&app.id) == 0)
-        {
-            let message = format!("Application {id} not found in tasks queue.");
-            return Err(ApiError::new(StatusCode::NOT_FOUND, message).with_details());
+fn ids(tasks: &[&Task]) -> Vec<String> {
+    tasks.iter().map(|task| task.id.clone()).collect()
+}
+
+fn read_ids(body: &Value) -> Result<BTreeSet<&str>, ApiError> {
+    let ids = match body.get("ids") {
+        Some(Value::Array(ids)) => ids,
+        Some(_) => return Err(ValidationError::invalid_json("/ids", "error.expected.jsarray").into()),
+        None => return Err(ValidationError::invalid_json("", "'ids' is undefined on object").into()),
+    };
+    let ids = ids.iter().enumerate().map(|(index, id)| match id.as_str() {
+        // Between its app's id and the rest, the id of a task has a dot.
+        Some(id) if id.contains('.') => Ok(id),
+        Some(id) => {
+            let reason = format!("taskId {id} no valid identifier (of class java.lang.String)");
+            let message = format!("Invalid task id '{id}'. [{reason}]");
+            Err(ApiError::new(StatusCode::BAD_REQUEST, message))
         }
-        state.backoff.reset(&id);
-        Ok(StatusCode::NO_CONTENT.into_response())
-    }
+        None => {
+            Err(ValidationError::invalid_json(&format!("/ids({index})"), "error.expected.jsstring").into())
+        }
+    });
+    ids.collect()
 }

@@ -8,16 +8,15 @@ use super::request::{ApiRequest, ApiResult, wrong_method};
 use crate::error::ApiError;
 use crate::ui::page;
 
-/// Answers a request below `/ui`.
-pub async fn answer(request: &ApiRequest) -> ApiResult {
-    if !matches!(request.method(), "GET" | "HEAD") {
+/// Handles a request below `/ui`.
+pub async fn respond(request: &ApiRequest, path: &[&str]) -> ApiResult {
+    if request.method() != "GET" {
         return Err(wrong_method());
     }
-    let parts: Vec<&str> = request.path().split('/').skip(2).collect();
-    match parts.as_slice() {
+    match path {
+        [] if request.path().ends_with('/') => Ok(page()),
         // The location is relative, so that it also works behind proxies.
         [] => Ok((StatusCode::FOUND, [(header::LOCATION, "ui/")]).into_response()),
-        [""] => Ok(page()),
         ["output", task, file @ ("stdout" | "stderr")] => {
             let number = |name| request.parameters.text(name).and_then(|value| value.parse().ok());
             output::read(&request.leader, task, file, number("offset"), number("length")).await

@@ -1,177 +1,215 @@
-//! The JSON with which the API shows apps, the queue and Marathon itself.
+//! How the API shows apps. Views borrow from the state and are serialized directly, because there can be thousands in one response.
 
 use mesoscloud_marathon_api::app::App;
-use serde_json::{Value, json};
+use mesoscloud_marathon_api::time::Timestamp;
+use serde::{Serialize, Serializer};
+use serde_json::Value;
 
 use crate::engine::State;
 use crate::engine::task::Task;
-use crate::leader::leadership::Leader;
-use crate::settings::without_login;
 
-/// The version of the original whose API this is. Clients decide by it.
-const VERSION: &str = "1.11.24";
+/// What the names in `?embed=` can begin with. The original takes any of these everywhere, or none.
+const PREFIXES: [&str; 3] = ["group.apps.", "apps.", "app."];
 
-/// An app with what `embed` names.
-pub fn app_json(state: &State, app: &App, embed: &[&str]) -> Value {
-    let tasks = state.tasks_of(&app.id);
-    let mut shown = app.to_json();
-    // An old name for all that tells of failures.
-    let embed = embed.iter().flat_map(|name| match *name {
-        "failures" => vec!["tasks", "lastTaskFailure"],
-        name => vec![name],
-    });
-    for name in embed {
-        match name {
-            "counts" => {
-                for (name, count) in counts(&tasks) {
-                    shown[format!("tasks{name}")] = json!(count);
-                }
+/// What an app is shown with, besides its definition (`InfoEmbedResolver.scala`).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Embed {
+    counts: bool,
+    deployments: bool,
+    tasks: bool,
+    last_task_failure: bool,
+    task_stats: bool,
+    readiness: bool,
+}
+
+impl Embed {
+    /// Unknown names are ignored.
+    pub fn of<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut embed = Self::default();
+        for name in names {
+            let stripped = PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix));
+            match stripped.unwrap_or(name) {
+                "counts" => embed.counts = true,
+                "deployments" => embed.deployments = true,
+                "tasks" => embed.tasks = true,
+                "lastTaskFailure" => embed.last_task_failure = true,
+                "failures" => (embed.tasks, embed.last_task_failure) = (true, true),
+                "taskStats" => embed.task_stats = true,
+                "readiness" => embed.readiness = true,
+                _ => {}
             }
-            "deployments" => {
-                let deployment = state.deployments.of(&app.id).into_iter();
-                let deployment = deployment.map(|deployment| json!({"id": deployment.id}));
-                shown["deployments"] = deployment.collect();
-            }
-            "taskStats" => shown["tasksStats"] = task_stats(app, &tasks),
-            "tasks" => shown["tasks"] = tasks.iter().map(|task| task.to_json()).collect(),
-            "lastTaskFailure" => {
-                if let Some(failure) = state.failures.get(&app.id) {
-                    shown["lastTaskFailure"] = failure.clone();
-                }
-            }
-            _ => {}
+        }
+        embed.deployments |= embed.tasks;
+        embed
+    }
+}
+
+/// An app with what is embedded.
+#[derive(Clone, Copy)]
+pub struct AppView<'a> {
+    state: &'a State,
+    app: &'a App,
+    embed: Embed,
+}
+
+impl<'a> AppView<'a> {
+    pub fn new(state: &'a State, app: &'a App, embed: Embed) -> Self {
+        Self { state, app, embed }
+    }
+}
+
+impl Serialize for AppView<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { state, app, embed } = *self;
+        let tasks = || state.tasks.of(&app.id);
+        let deployment = state
+            .deployments
+            .of(&app.id)
+            .map(|deployment| Reference { id: &deployment.id });
+        let fields = AppFields {
+            app,
+            counts: embed.counts.then(|| Counts::of(tasks()).into()),
+            deployments: embed.deployments.then_some(deployment.as_slice()),
+            readiness_check_results: embed.readiness.then(Vec::<()>::new),
+            tasks: embed.tasks.then(|| tasks().map(Task::to_json).collect()),
+            last_task_failure: state.failures.get(&app.id).filter(|_| embed.last_task_failure),
+            tasks_stats: embed.task_stats.then(|| StatsByVersion::of(state, app)),
+        };
+        fields.serialize(serializer)
+    }
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct AppFields<'a, Readiness, Failure> {
+    #[serde(flatten)]
+    app: &'a App,
+    #[serde(flatten)]
+    counts: Option<TaskCounts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deployments: Option<&'a [Reference<'a>]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    readiness_check_results: Option<Readiness>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tasks: Option<Vec<Value>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_task_failure: Option<Failure>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tasks_stats: Option<StatsByVersion>,
+}
+
+#[derive(Serialize)]
+struct Reference<'a> {
+    id: &'a str,
+}
+
+#[derive(Default, Serialize)]
+struct Counts {
+    staged: usize,
+    running: usize,
+    healthy: usize,
+    unhealthy: usize,
+}
+
+impl Counts {
+    fn of<'a>(tasks: impl Iterator<Item = &'a Task>) -> Self {
+        let mut counts = Self::default();
+        for task in tasks {
+            counts.staged += usize::from(task.is_staging());
+            counts.running += usize::from(task.is_running());
+            counts.healthy += usize::from(task.healthy() == Some(true));
+            counts.unhealthy += usize::from(task.healthy() == Some(false));
+        }
+        counts
+    }
+}
+
+/// The counts by the names that they have as fields of an app.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct TaskCounts {
+    tasks_staged: usize,
+    tasks_running: usize,
+    tasks_healthy: usize,
+    tasks_unhealthy: usize,
+}
+
+impl From<Counts> for TaskCounts {
+    fn from(counts: Counts) -> Self {
+        Self {
+            tasks_staged: counts.staged,
+            tasks_running: counts.running,
+            tasks_healthy: counts.healthy,
+            tasks_unhealthy: counts.unhealthy,
         }
     }
-    shown
 }
 
-fn counts(tasks: &[&Task]) -> [(&'static str, usize); 4] {
-    let count = |is_counted: &dyn Fn(&Task) -> bool| tasks.iter().filter(|task| is_counted(task)).count();
-    [
-        ("Staged", count(&Task::is_staging)),
-        ("Running", count(&Task::is_running)),
-        ("Healthy", count(&|task| task.healthy() == Some(true))),
-        ("Unhealthy", count(&|task| task.healthy() == Some(false))),
-    ]
+/// Counts and ages of an app's tasks, by their versions. Parts without tasks are left out.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct StatsByVersion {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    started_after_last_scaling: Option<Part>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    with_latest_config: Option<Part>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    with_outdated_config: Option<Part>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    total_summary: Option<Part>,
 }
 
-/// Counts and ages of an app's tasks, apart by its version. Parts without tasks are left out.
-fn task_stats(app: &App, tasks: &[&Task]) -> Value {
-    let info = &app.version_info;
-    let is_latest = |task: &Task| task.version >= info.last_config_change_at;
-    let mut shown = json!({});
-    let mut add = |name: &str, is_chosen: &dyn Fn(&Task) -> bool| {
-        let tasks: Vec<&Task> = tasks.iter().copied().filter(|task| is_chosen(task)).collect();
-        if !tasks.is_empty() {
-            shown[name] = json!({"stats": stats(&tasks)});
+#[derive(Serialize)]
+struct Part {
+    stats: Stats,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Stats {
+    counts: Counts,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    life_time: Option<LifeTime>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct LifeTime {
+    average_seconds: f64,
+    median_seconds: f64,
+}
+
+impl StatsByVersion {
+    fn of(state: &State, app: &App) -> Self {
+        let part = |is_included: &dyn Fn(&Task) -> bool| {
+            let tasks = || state.tasks.of(&app.id).filter(|task| is_included(task));
+            tasks().next()?;
+            let stats = Stats {
+                counts: Counts::of(tasks()),
+                life_time: LifeTime::of(tasks(), state.now),
+            };
+            Some(Part { stats })
+        };
+        let info = &app.version_info;
+        Self {
+            started_after_last_scaling: part(&|task| task.version >= info.last_scaling_at),
+            with_latest_config: part(&|task| task.version >= info.last_config_change_at),
+            with_outdated_config: part(&|task| task.version < info.last_config_change_at),
+            total_summary: part(&|_| true),
         }
-    };
-    add("startedAfterLastScaling", &|task| {
-        task.version >= info.last_scaling_at
-    });
-    add("withLatestConfig", &is_latest);
-    add("withOutdatedConfig", &|task| !is_latest(task));
-    add("totalSummary", &|_| true);
-    shown
+    }
 }
 
-fn stats(tasks: &[&Task]) -> Value {
-    let counts = counts(tasks).map(|(name, count)| (name.to_lowercase(), json!(count)));
-    let mut stats = json!({"counts": Value::from_iter(counts)});
-    let started = tasks.iter().filter_map(|task| task.started_at);
-    let mut ages: Vec<f64> = started.map(|started| started.elapsed().as_secs_f64()).collect();
-    ages.sort_unstable_by(f64::total_cmp);
-    if !ages.is_empty() {
+impl LifeTime {
+    fn of<'a>(tasks: impl Iterator<Item = &'a Task>, now: Timestamp) -> Option<Self> {
+        let started = tasks.filter_map(|task| task.started_at);
+        let mut ages: Vec<f64> = started.map(|started| now.since(started).as_secs_f64()).collect();
+        ages.sort_unstable_by(f64::total_cmp);
+        let last = ages.len().checked_sub(1)?;
         #[allow(clippy::cast_precision_loss)] // Far fewer than 2^52 tasks.
-        let average = ages.iter().sum::<f64>() / ages.len() as f64;
-        let (low, high) = (ages[(ages.len() - 1) / 2], ages[ages.len() / 2]);
-        stats["lifeTime"] = json!({"averageSeconds": average, "medianSeconds": f64::midpoint(low, high)});
-    }
-    stats
-}
-
-/// `/v2/queue`: the apps for which tasks must be launched, when the next one may be launched, and why offers did not fit.
-pub async fn queue_json(leader: &Leader, has_offers: bool) -> Value {
-    let state = leader.state.lock().await;
-    let waiting = state.apps.values().filter_map(|app| {
-        let count = state.missing_tasks(&app.id);
-        let delay = state.backoff.delay(&app.id, state.now).as_secs();
-        (count > 0).then(|| {
-            let mut shown = state.queue.to_json(&app.id, has_offers);
-            shown["app"] = app.to_json();
-            shown["count"] = json!(count);
-            shown["role"] = json!(app.role);
-            shown["delay"] = json!({"timeLeftSeconds": delay, "overdue": delay == 0});
-            shown
+        Some(Self {
+            average_seconds: ages.iter().sum::<f64>() / ages.len() as f64,
+            median_seconds: f64::midpoint(ages[last / 2], ages[ages.len() / 2]),
         })
-    });
-    json!({"queue": waiting.collect::<Vec<_>>()})
-}
-
-/// `/v2/info`. Flags that do not exist here are shown with their defaults.
-pub async fn info_json(leader: &Leader) -> Value {
-    let settings = &leader.settings;
-    json!({
-        "name": "marathon",
-        "version": VERSION,
-        // A field of our own would end clients that know all fields, such as PyPI's `marathon`.
-        "buildref": concat!("MesosCloud ", env!("CARGO_PKG_VERSION")),
-        "elected": true,
-        "leader": settings.host_port(),
-        "frameworkId": leader.state.lock().await.framework,
-        "marathon_config": {
-            "access_control_allow_origin": null,
-            "checkpoint": true,
-            "decline_offer_duration": 120_000,
-            "default_network_name": null,
-            "env_vars_prefix": null,
-            "executor": "//cmd",
-            "failover_timeout": settings.failover_timeout.round(),
-            "features": [],
-            "framework_name": settings.framework_name,
-            "ha": true,
-            "hostname": settings.hostname,
-            "launch_token": 100,
-            "launch_token_refresh_interval": 30_000,
-            "leader_proxy_connection_timeout_ms": settings.proxy_connect_timeout.as_millis(),
-            "leader_proxy_read_timeout_ms": settings.proxy_read_timeout.as_millis(),
-            "local_port_max": 20_000,
-            "local_port_min": 10_000,
-            "maintenance_mode": true,
-            "master": without_login(&settings.master),
-            "max_instances_per_offer": 5,
-            "mesos_bridge_name": "mesos-bridge",
-            "mesos_heartbeat_failure_threshold": 5,
-            "mesos_heartbeat_interval": 15_000,
-            "mesos_leader_ui_url": null,
-            "mesos_role": "*",
-            "mesos_user": settings.mesos_user,
-            "min_revive_offers_interval": settings.revive_interval.as_millis(),
-            "new_group_enforce_role": "Off",
-            "offer_matching_timeout": 3000,
-            "on_elected_prepare_timeout": 180_000,
-            "reconciliation_initial_delay": 15_000,
-            "reconciliation_interval": 600_000,
-            "scale_apps_initial_delay": 15_000,
-            "scale_apps_interval": 300_000,
-            "store_cache": true,
-            "task_launch_confirm_timeout": 300_000,
-            "task_launch_timeout": settings.task_launch_timeout.as_millis(),
-            "task_lost_expunge_initial_delay": 300_000,
-            "task_lost_expunge_interval": 30_000,
-            "task_reservation_timeout": 20_000,
-            "webui_url": null,
-        },
-        "zookeeper_config": {
-            "zk": without_login(&settings.zk),
-            "zk_compression": true,
-            "zk_compression_threshold": 65_536,
-            "zk_connection_timeout": 10_000,
-            "zk_max_node_size": 1_024_000,
-            "zk_max_versions": 50,
-            "zk_session_timeout": settings.zk_session_timeout.as_millis(),
-            "zk_timeout": 10_000,
-        },
-        "http_config": {"http_port": settings.http_port, "https_port": settings.https_port},
-    })
+    }
 }

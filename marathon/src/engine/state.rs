@@ -280,6 +280,19 @@ impl State {
         }
     }
 
+    /// Kills a task and forgets it at once, so that a new instance replaces it even while its agent is unreachable.
+    pub fn wipe_task(&mut self, id: &str) {
+        self.kill_task(id);
+        if let Some(task) = self.tasks.remove(id) {
+            self.touched.insert(task.app);
+        }
+    }
+
+    /// Publishes an event after everything that was decided before is stored.
+    pub fn publish(&mut self, kind: &'static str, fields: Value) {
+        self.effects.publish(kind, fields);
+    }
+
     /// Looks at the apps to which something has happened: which tasks must be launched or killed now, and whether that completes a
     /// deployment's step.
     pub fn settle(&mut self) {

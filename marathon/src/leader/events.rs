@@ -1,39 +1,103 @@
 //! The event bus behind `/v2/events`.
 
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use axum::body::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use mesoscloud_marathon_api::time::Timestamp;
 use serde::Serialize;
 use serde_json::json;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, Interval, interval_at};
 
-/// How many bytes of events can wait for a client. One that reads too slowly is disconnected, so that it notices that it
-/// misses some, and takes no memory from others.
-const MAX_WAITING: usize = 16 << 20;
+/// How many bytes of events can wait for all clients together. A client that falls further behind is disconnected, so that it notices
+/// that it misses some.
+const MAX_WAITING_BYTES: usize = 32 << 20;
 
 /// What a client receives every `HEARTBEAT_INTERVAL`.
-const HEARTBEAT: &str = "\r\n";
-/// A standby waits just as long for the next byte by default (`leader_proxy_read_timeout`), so that a stream through it
-/// needs the heartbeat.
+const HEARTBEAT: Bytes = Bytes::from_static(b"\r\n");
+/// A standby waits only ten seconds for the next byte by default (`leader_proxy_read_timeout`), so a stream through it needs the
+/// heartbeat.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Passes events on to all clients of `/v2/events`, as the text that they read.
 #[derive(Debug, Clone, Default)]
-pub struct EventBus(Arc<Mutex<Vec<Subscription>>>);
+pub struct EventBus(Arc<Mutex<Log>>);
 
-/// The events on their way to one client. All clients share their text.
+/// The events that a client has yet to read. Each is kept once, so the memory does not grow with the number of clients.
+#[derive(Debug, Default)]
+struct Log {
+    /// Their types and texts, the oldest first.
+    events: VecDeque<(&'static str, Bytes)>,
+    /// The sequence number of the oldest.
+    first: usize,
+    bytes: usize,
+    subscriptions: BTreeMap<u64, Subscription>,
+    last_id: u64,
+}
+
 #[derive(Debug)]
 struct Subscription {
-    events: mpsc::UnboundedSender<Arc<str>>,
     /// The types of events that the client wants; all if it names none.
-    types: Vec<String>,
-    waiting: Arc<AtomicUsize>,
+    types: BTreeSet<String>,
+    /// The sequence number of the next event that it wants, or that of the next one to be published.
+    next: usize,
+    wake_up: Arc<Notify>,
     address: IpAddr,
+}
+
+impl Subscription {
+    fn wants(&self, kind: &str) -> bool {
+        self.types.is_empty() || self.types.contains(kind)
+    }
+}
+
+impl Log {
+    fn end(&self) -> usize {
+        self.first + self.events.len()
+    }
+
+    fn push(&mut self, kind: &'static str, text: Bytes) {
+        let number = self.end();
+        self.bytes += text.len();
+        self.events.push_back((kind, text));
+        let mut oldest_wanted = number;
+        for subscription in self.subscriptions.values_mut() {
+            if subscription.wants(kind) {
+                subscription.wake_up.notify_one();
+            } else if subscription.next == number {
+                subscription.next += 1;
+            }
+            oldest_wanted = oldest_wanted.min(subscription.next);
+        }
+        // The new event stays, however large it is.
+        while self.first < oldest_wanted || self.first < number && self.bytes > MAX_WAITING_BYTES {
+            self.bytes -= self.events.pop_front().map_or(0, |(_, text)| text.len());
+            self.first += 1;
+        }
+        self.subscriptions.retain(|_, subscription| {
+            let is_behind = subscription.next < self.first;
+            if is_behind {
+                tracing::info!(
+                    "disconnecting {}, which reads events too slowly",
+                    subscription.address
+                );
+            }
+            !is_behind
+        });
+    }
+
+    /// The next event of a subscription, if there is one yet.
+    fn read(&mut self, id: u64) -> Option<Bytes> {
+        let subscription = self.subscriptions.get_mut(&id)?;
+        let mut unread = self.events.range(subscription.next - self.first..);
+        let (_, text) = unread.next()?;
+        subscription.next += 1 + unread.take_while(|(kind, _)| !subscription.wants(kind)).count();
+        Some(text.clone())
+    }
 }
 
 #[derive(Serialize)]
@@ -46,31 +110,25 @@ struct Event<'a, T> {
 }
 
 impl EventBus {
-    /// Publishes an event; `fields` is an object.
-    pub fn publish(&self, kind: &str, fields: impl Serialize) {
-        let timestamp = Timestamp::now();
-        let mut subscriptions = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if subscriptions.is_empty() {
+    /// Publishes an event; `fields` is an object. It is only serialized if a client wants it.
+    pub fn publish(&self, kind: &'static str, fields: impl Serialize) {
+        let mut log = self.log();
+        if !log.subscriptions.values().any(|client| client.wants(kind)) {
             return;
         }
         let event = Event {
             event_type: kind,
-            timestamp,
+            timestamp: Timestamp::now(),
             fields,
         };
-        let event = serde_json::to_string(&event).unwrap_or_default();
-        let text: Arc<str> = format!("event: {kind}\r\ndata: {event}\r\n\r\n").into();
-        subscriptions.retain(|client| {
-            if !client.types.is_empty() && !client.types.iter().any(|wanted| wanted == kind) {
-                return !client.events.is_closed();
-            }
-            let waiting = client.waiting.fetch_add(text.len(), Ordering::Relaxed) + text.len();
-            if waiting > MAX_WAITING {
-                tracing::info!("Disconnecting {}, which reads events too slowly", client.address);
-                return false;
-            }
-            client.events.send(Arc::clone(&text)).is_ok()
-        });
+        let mut text = format!("event: {kind}\r\ndata: ").into_bytes();
+        if let Err(error) = serde_json::to_writer(&mut text, &event) {
+            tracing::error!("cannot serialize the event {kind}: {error}");
+            return;
+        }
+        text.extend_from_slice(b"\r\n\r\n");
+        text.shrink_to_fit();
+        log.push(kind, text.into());
     }
 
     /// What a client at this address reads until `stopped` turns true: events of these types, or all if it names none, and
@@ -78,23 +136,23 @@ impl EventBus {
     pub fn stream_to(
         &self,
         address: IpAddr,
-        types: Vec<String>,
+        types: BTreeSet<String>,
         mut stopped: watch::Receiver<bool>,
-    ) -> impl Stream<Item = String> + use<> {
-        let (sender, events) = mpsc::unbounded_channel();
-        let waiting = Arc::new(AtomicUsize::new(0));
+    ) -> impl Stream<Item = Bytes> + use<> {
+        let (mut log, wake_up) = (self.log(), Arc::new(Notify::new()));
+        log.last_id += 1;
+        let id = log.last_id;
         let subscription = Subscription {
-            events: sender,
             types,
-            waiting: Arc::clone(&waiting),
+            next: log.end(),
+            wake_up: Arc::clone(&wake_up),
             address,
         };
-        let mut subscriptions = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        subscriptions.push(subscription);
-        drop(subscriptions);
+        log.subscriptions.insert(id, subscription);
+        drop(log);
         let client = Client {
-            events,
-            waiting,
+            id,
+            wake_up,
             // Events do not put it off.
             heartbeat: interval_at(Instant::now() + HEARTBEAT_INTERVAL, HEARTBEAT_INTERVAL),
             bus: self.clone(),
@@ -107,11 +165,15 @@ impl EventBus {
         })
         .take_until(end)
     }
+
+    fn log(&self) -> MutexGuard<'_, Log> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 struct Client {
-    events: mpsc::UnboundedReceiver<Arc<str>>,
-    waiting: Arc<AtomicUsize>,
+    id: u64,
+    wake_up: Arc<Notify>,
     heartbeat: Interval,
     bus: EventBus,
     address: IpAddr,
@@ -119,21 +181,25 @@ struct Client {
 
 impl Client {
     /// What comes next; nothing if the client was too slow.
-    async fn next(&mut self) -> Option<String> {
-        tokio::select! {
-            event = self.events.recv() => {
-                let event = event?;
-                self.waiting.fetch_sub(event.len(), Ordering::Relaxed);
-                Some(event.as_ref().to_owned())
+    async fn next(&mut self) -> Option<Bytes> {
+        loop {
+            if let Some(event) = self.bus.log().read(self.id) {
+                return Some(event);
             }
-            _ = self.heartbeat.tick() => Some(HEARTBEAT.to_owned()),
+            if !self.bus.log().subscriptions.contains_key(&self.id) {
+                return None;
+            }
+            tokio::select! {
+                () = self.wake_up.notified() => {}
+                _ = self.heartbeat.tick() => return Some(HEARTBEAT),
+            }
         }
     }
 }
 
 impl Drop for Client {
     fn drop(&mut self) {
-        self.events.close();
+        self.bus.log().subscriptions.remove(&self.id);
         let about = json!({"remoteAddress": self.address});
         self.bus.publish("event_stream_detached", about);
     }
@@ -145,37 +211,48 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test]
-    async fn a_client_that_does_not_read_is_disconnected_alone() {
-        let (bus, (_stop, stopped)) = (EventBus::default(), watch::channel(false));
-        let connect = || Box::pin(bus.stream_to(Ipv4Addr::LOCALHOST.into(), Vec::new(), stopped.clone()));
-        let (mut slow, mut quick) = (connect(), connect());
-        assert!(quick.next().await.unwrap().contains("event_stream_attached"));
-        let text = "x".repeat(1 << 20);
-        for _ in 0..20 {
-            bus.publish("big", json!({"text": text}));
-            assert!(quick.next().await.unwrap().starts_with("event: big\r\n"));
-        }
-        // It gets what has waited for it, and then the end.
-        let mut received = 0;
-        while slow.next().await.is_some() {
-            received += 1;
-        }
-        assert!((10..20).contains(&received), "{received}");
+    fn subscribe(
+        bus: &EventBus,
+        stop: &watch::Sender<bool>,
+        types: &[&str],
+    ) -> impl Stream<Item = Bytes> + Unpin + use<> {
+        let types = types.iter().map(|kind| (*kind).to_owned()).collect();
+        Box::pin(bus.stream_to(Ipv4Addr::LOCALHOST.into(), types, stop.subscribe()))
     }
 
     #[tokio::test]
-    async fn a_client_receives_the_types_of_events_that_it_asks_for() {
-        let (bus, (_stop, stopped)) = (EventBus::default(), watch::channel(false));
-        let types = vec!["a".to_owned(), "c".to_owned()];
-        let mut client = Box::pin(bus.stream_to(Ipv4Addr::LOCALHOST.into(), types, stopped));
-        for kind in ["a", "b", "c"] {
+    async fn only_a_client_that_misses_an_event_is_disconnected() {
+        let (bus, stop) = (EventBus::default(), watch::Sender::new(false));
+        let [mut slow, mut quick, mut other] =
+            ["big", "big", "other"].map(|kind| subscribe(&bus, &stop, &[kind]));
+        // Each one alone is over the limit.
+        let text = Bytes::from(vec![0; MAX_WAITING_BYTES + 1]);
+        for _ in 0..3 {
+            bus.log().push("big", text.clone());
+            assert_eq!(quick.next().await.unwrap().len(), text.len());
+            assert_eq!(bus.log().events.len(), 1);
+        }
+        assert!(slow.next().await.is_none());
+        bus.publish("other", json!({}));
+        assert!(other.next().await.unwrap().starts_with(b"event: other\r\n"));
+    }
+
+    #[tokio::test]
+    async fn clients_share_the_events_of_the_types_that_they_ask_for() {
+        let (bus, stop) = (EventBus::default(), watch::Sender::new(false));
+        let (mut all, mut some) = (subscribe(&bus, &stop, &[]), subscribe(&bus, &stop, &["a", "c"]));
+        for kind in ["a", "b", "c", "d"] {
             bus.publish(kind, json!({}));
         }
-        assert!(client.next().await.unwrap().starts_with("event: a\r\n"));
-        assert!(client.next().await.unwrap().starts_with("event: c\r\n"));
-        // It is forgotten when it leaves, although no event of these types follows.
-        drop(client);
-        assert!(bus.0.lock().unwrap().is_empty());
+        let all: Vec<Bytes> = (&mut all).skip(2).take(4).collect().await;
+        let received: Vec<Bytes> = (&mut some).take(2).collect().await;
+        assert!(received[0].starts_with(b"event: a\r\ndata: {") && received[1].starts_with(b"event: c\r\n"));
+        assert_eq!(
+            [received[0].as_ptr(), received[1].as_ptr()],
+            [all[0].as_ptr(), all[2].as_ptr()]
+        );
+        // It is forgotten when it leaves, although no event of its types follows.
+        drop(some);
+        assert_eq!(bus.log().subscriptions.len(), 1);
     }
 }

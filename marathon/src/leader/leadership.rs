@@ -13,7 +13,7 @@ use zookeeper_client as zk;
 
 use super::events::EventBus;
 use super::http::{HttpClient, http_client};
-use super::metrics::Metrics;
+use super::metrics::{Metrics, Snapshot};
 use super::probe::check;
 use crate::engine::records::Change;
 use crate::engine::{Effects, Key, Rules, State};
@@ -127,6 +127,12 @@ impl Leader {
         drop(state);
         self.wake_up.notify_one();
         answer
+    }
+
+    /// The present values of all metrics.
+    pub async fn metrics(&self) -> Snapshot {
+        let state = self.state.lock().await;
+        self.metrics.snapshot(Some((&state, self.began.1.elapsed())))
     }
 
     fn now(&self) -> Timestamp {

@@ -1,115 +1,223 @@
-//! Metrics for Prometheus. Each Marathon counts what it does itself; apps and tasks are known to the leader.
+//! Metrics, for Prometheus and in the original's JSON. Each Marathon counts what it does itself; apps and tasks are known to the leader.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use serde_json::{Value, json};
 
 use crate::engine::State;
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Answer {
-    code: u16,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Offer {
-    answer: &'static str,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Condition {
-    state: &'static str,
-}
+/// The version of the JSON format, which is that of Dropwizard Metrics.
+const JSON_VERSION: &str = "4.0.0";
 
 /// What is counted as long as the process lives.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Metrics {
-    requests: Family<Answer, Counter>,
-    offers: Family<Offer, Counter>,
+    started: Instant,
+    /// By status code.
+    responses: Mutex<BTreeMap<u16, usize>>,
+    accepted_offers: AtomicUsize,
+    declined_offers: AtomicUsize,
+}
+
+impl Default for Metrics {
+    fn default() -> Self {
+        Self {
+            started: Instant::now(),
+            responses: Mutex::default(),
+            accepted_offers: AtomicUsize::default(),
+            declined_offers: AtomicUsize::default(),
+        }
+    }
 }
 
 impl Metrics {
-    /// Counts an answer to a client.
-    pub fn count_answer(&self, status: StatusCode) {
-        let code = status.as_u16();
-        self.requests.get_or_create(&Answer { code }).inc();
+    /// Counts a response to a client.
+    pub fn count_response(&self, status: StatusCode) {
+        let mut responses = self.responses.lock().unwrap_or_else(PoisonError::into_inner);
+        *responses.entry(status.as_u16()).or_default() += 1;
     }
 
-    /// Counts offers that were answered.
+    /// Counts offers that were accepted or declined.
     pub fn count_offers(&self, accepted: usize, declined: usize) {
-        for (answer, count) in [("accepted", accepted), ("declined", declined)] {
-            if count > 0 {
-                self.offers.get_or_create(&Offer { answer }).inc_by(count as u64);
-            }
-        }
+        self.accepted_offers.fetch_add(accepted, Ordering::Relaxed);
+        self.declined_offers.fetch_add(declined, Ordering::Relaxed);
     }
 
-    /// The answer to `GET /metrics`. `state` is that of a leader.
-    pub fn answer(&self, state: Option<&State>) -> Response {
+    /// The present values. A leader passes its state, and for how long it has led.
+    pub fn snapshot(&self, leadership: Option<(&State, Duration)>) -> Snapshot {
+        let accepted = self.accepted_offers.load(Ordering::Relaxed);
+        let declined = self.declined_offers.load(Ordering::Relaxed);
+        let responses = self
+            .responses
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let mut snapshot = Snapshot::default();
+        snapshot.gauge("leading", "Whether this Marathon leads", leadership.is_some());
+        let uptime = self.started.elapsed().as_secs();
+        snapshot.gauge("uptime.gauge.seconds", "Time since this Marathon started", uptime);
+        if let Some((state, duration)) = leadership {
+            let help = "Time since this Marathon was elected";
+            snapshot.gauge("leadership.duration.gauge.seconds", help, duration.as_secs());
+            snapshot.add_state(state);
+        }
+        snapshot.offers = [("accepted", accepted), ("declined", declined)];
+        snapshot.responses = responses;
+        snapshot
+    }
+}
+
+/// The values of all metrics at one moment.
+#[derive(Debug, Default)]
+pub struct Snapshot {
+    /// Name, description and value. The names with `.gauge` are the original's. For Prometheus, dots and hyphens become underscores.
+    gauges: Vec<(&'static str, &'static str, i64)>,
+    /// By state. Empty on a standby.
+    tasks: BTreeMap<&'static str, i64>,
+    offers: [(&'static str, usize); 2],
+    responses: BTreeMap<u16, usize>,
+}
+
+impl Snapshot {
+    fn gauge(&mut self, name: &'static str, help: &'static str, value: impl TryInto<i64>) {
+        self.gauges
+            .push((name, help, value.try_into().unwrap_or(i64::MAX)));
+    }
+
+    fn add_state(&mut self, state: &State) {
+        for name in ["apps", "apps.active.gauge"] {
+            self.gauge(name, "Apps", state.apps.len());
+        }
+        let deployments = state.deployments.iter().count();
+        for name in ["deployments", "deployments.active.gauge"] {
+            self.gauge(name, "Deployments that are not complete", deployments);
+        }
+        let groups = state.groups.len().saturating_sub(1);
+        self.gauge("groups.active.gauge", "Groups, without the root", groups);
+        self.gauge(
+            "pods.active.gauge",
+            "Pods, which this Marathon does not support",
+            0,
+        );
+        let missing: usize = state.apps.keys().map(|app| state.missing_tasks(app)).sum();
+        let help = "Tasks that wait for an offer or for the end of a delay";
+        self.gauge("missing_tasks", help, missing);
+
+        let (mut running, mut staged) = (0, 0);
+        self.tasks = ["staging", "running", "unhealthy", "unreachable", "killed"]
+            .map(|name| (name, 0))
+            .into();
+        for task in state.tasks.values() {
+            running += i64::from(task.is_running());
+            staged += i64::from(task.is_staging());
+            let name = match task.healthy() {
+                _ if task.killed_at.is_some() => "killed",
+                _ if task.unreachable_since.is_some() => "unreachable",
+                _ if task.is_staging() => "staging",
+                Some(false) => "unhealthy",
+                _ => "running",
+            };
+            *self.tasks.entry(name).or_default() += 1;
+        }
+        self.gauge(
+            "instances.running.gauge",
+            "Tasks that run, healthy or not",
+            running,
+        );
+        self.gauge(
+            "instances.staged.gauge",
+            "Tasks that were launched, and do not run yet",
+            staged,
+        );
+        let killed = self.tasks["killed"];
+        self.gauge(
+            "instances.inflight-kills.gauge",
+            "Tasks that were killed, and have not ended yet",
+            killed,
+        );
+    }
+
+    /// The response for Prometheus.
+    pub fn to_prometheus(&self) -> Response {
+        let format = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+        ([(header::CONTENT_TYPE, format)], self.to_text()).into_response()
+    }
+
+    fn to_text(&self) -> String {
         let mut registry = Registry::with_prefix("marathon");
-        let gauge = |registry: &mut Registry, name: &str, help: &str, value: usize| {
+        for (name, help, value) in &self.gauges {
             let gauge = Gauge::<i64>::default();
-            gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
-            registry.register(name, help, gauge);
-        };
-        let leads = usize::from(state.is_some());
-        gauge(&mut registry, "leading", "Whether this Marathon leads", leads);
-        if let Some(state) = state {
-            gauge(&mut registry, "apps", "Apps", state.apps.len());
-            let deployments = state.deployments.iter().count();
-            gauge(
-                &mut registry,
-                "deployments",
-                "Deployments that are not complete",
-                deployments,
-            );
-            let missing = state.apps.keys().map(|app| state.missing_tasks(app)).sum();
-            gauge(
-                &mut registry,
-                "missing_tasks",
-                "Tasks that wait for an offer or for the end of a delay",
-                missing,
-            );
-            let mut counts = BTreeMap::from(
-                ["staging", "running", "unhealthy", "unreachable", "killed"].map(|it| (it, 0)),
-            );
-            for task in state.tasks.values() {
-                let state = match task.healthy() {
-                    _ if task.killed_at.is_some() => "killed",
-                    _ if task.unreachable_since.is_some() => "unreachable",
-                    _ if task.is_staging() => "staging",
-                    Some(false) => "unhealthy",
-                    _ => "running",
-                };
-                *counts.entry(state).or_default() += 1;
-            }
-            let tasks = Family::<Condition, Gauge>::default();
-            for (state, count) in counts {
-                tasks.get_or_create(&Condition { state }).set(count);
-            }
+            gauge.set(*value);
+            registry.register(name.replace(['.', '-'], "_"), *help, gauge);
+        }
+        let tasks = Family::<_, Gauge>::default();
+        for (state, count) in &self.tasks {
+            tasks.get_or_create(&[("state", *state)]).set(*count);
+        }
+        if !self.tasks.is_empty() {
             registry.register("tasks", "Tasks, by their state", tasks);
         }
-        registry.register(
-            "offers",
-            "Offers from Mesos, by what became of them",
-            self.offers.clone(),
-        );
+        let offers = Family::<_, Counter>::default();
+        for (result, count) in self.offers {
+            offers.get_or_create(&[("answer", result)]).inc_by(count as u64);
+        }
+        registry.register("offers", "Offers from Mesos, by what became of them", offers);
+        let requests = Family::<_, Counter>::default();
+        for (code, count) in &self.responses {
+            requests.get_or_create(&[("code", *code)]).inc_by(*count as u64);
+        }
         registry.register(
             "http_requests",
-            "Requests that were answered, by the status code",
-            self.requests.clone(),
+            "Requests, by the status code of the response",
+            requests,
         );
         let mut text = String::new();
         // Writing to a String cannot fail.
         let _ = encode(&mut text, &registry);
-        let format = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-        ([(header::CONTENT_TYPE, format)], text).into_response()
+        text
+    }
+
+    /// The original's format. It has no labels, so their values become a part of the names.
+    pub fn to_json(&self) -> Value {
+        let gauges = self
+            .gauges
+            .iter()
+            .map(|(name, _, value)| ((*name).to_owned(), value));
+        let tasks = self
+            .tasks
+            .iter()
+            .map(|(state, count)| (format!("tasks.{state}"), count));
+        let gauges = gauges.chain(tasks);
+        let gauges = gauges.map(|(name, value)| (format!("marathon.{name}"), json!({"value": value})));
+        let [(_, used), (_, declined)] = self.offers;
+        let offers = [
+            ("incoming", used + declined),
+            ("used", used),
+            ("declined", declined),
+        ];
+        let offers = offers.map(|(name, count)| (format!("mesos.offers.{name}.counter"), count));
+        let responses = self.responses.iter();
+        let counters = responses
+            .map(|(code, count)| (format!("http_requests.{code}"), *count))
+            .chain(offers);
+        let counters = counters.map(|(name, count)| (format!("marathon.{name}"), json!({"count": count})));
+        json!({
+            "version": JSON_VERSION,
+            "gauges": gauges.collect::<Value>(),
+            "counters": counters.collect::<Value>(),
+            "histograms": {},
+            "meters": {},
+            "timers": {},
+        })
     }
 }

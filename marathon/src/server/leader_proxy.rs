@@ -1,219 +1,228 @@
-//! Decides who answers a request, for every path. The leader answers itself. A standby passes the request on to the leader. While none
-//! leads, the request waits.
+//! Decides who responds to a request. The leader responds itself, and a standby forwards the request to the leader. While none leads,
+//! the request waits.
 
-use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::http::request::Parts;
-use axum::http::{
-    HeaderMap, HeaderName, HeaderValue, Method, Request, Response, StatusCode, Version, header,
-};
-use axum::response::IntoResponse as _;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use http_body_util::BodyDataStream;
-use serde_json::json;
-use tokio::sync::watch;
+use axum::http::{HeaderName, HeaderValue, Request, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use http_body_util::BodyExt as _;
+use tokio::sync::{Mutex, MutexGuard, watch};
+use tokio::task::yield_now;
 use tokio::time::{Instant, timeout, timeout_at};
-use tokio_stream::StreamExt as _;
 
-use crate::api::{request, routes};
+use super::access::Access;
+use super::budget::{RequestBudget, ResponseBudget};
+use super::connections::Connection;
+use super::forward::{Failure, Forwarder};
+use crate::api::request::ApiRequest;
+use crate::api::routes::{self, Endpoint};
+use crate::error::ApiError;
 use crate::leader::election::Leadership;
-use crate::leader::http::{HttpClient, http_client};
+use crate::leader::leadership::Leader;
 use crate::leader::metrics::Metrics;
 use crate::settings::Settings;
 
 /// How long a request waits for a leader: longer than ZooKeeper needs to notice that one has died.
-const PATIENCE: Duration = Duration::from_secs(12);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(12);
 /// A leader that accepts no connection is tried again after this, if no other one is elected before.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// A stream of events contains something at least every ten seconds. One that is silent for longer than this has lost its leader.
-const MAX_SILENCE: Duration = Duration::from_secs(30);
+/// How long a request waits for those before it.
+const TURN_TIMEOUT: Duration = Duration::from_secs(30);
 
-const VIA: HeaderName = HeaderName::from_static("x-marathon-via");
 const LEADER: HeaderName = HeaderName::from_static("x-marathon-leader");
+const CHALLENGE: HeaderValue = HeaderValue::from_static("Basic realm=\"Marathon\", charset=\"UTF-8\"");
 
-/// Answers or passes on the requests to this Marathon.
-#[derive(Debug, Clone)]
+/// Handles or forwards the requests to this Marathon.
+#[derive(Debug)]
 pub struct LeaderProxy {
-    settings: Arc<Settings>,
+    own_address: String,
     leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
-    http: HttpClient,
+    access: Access,
+    forwarder: Forwarder,
+    requests: RequestBudget,
+    responses: ResponseBudget,
+    /// Requests that may be expensive take turns. So only one parsed body and one uncounted response exist at a time, and the
+    /// scheduler waits for the state behind one request at most.
+    turn: Mutex<()>,
 }
 
-/// Why a request could not be passed on.
-enum Failure {
-    /// The leader does not know of it, so it can be sent again.
-    NotSent(String),
-    /// The leader may have begun with it. A request that changes something is refused with this status.
-    NotAnswered(StatusCode, String),
+/// A request whose body has arrived.
+struct Received<'a> {
+    endpoint: Endpoint,
+    parts: Parts,
+    body: Bytes,
+    peer: SocketAddr,
+    connection: &'a Connection,
 }
 
 impl LeaderProxy {
-    pub fn new(
-        settings: Arc<Settings>,
-        leadership: watch::Receiver<Leadership>,
-        metrics: Arc<Metrics>,
-    ) -> Self {
-        let http = http_client(settings.proxy_connect_timeout, 0);
+    pub fn new(settings: &Settings, leadership: watch::Receiver<Leadership>, metrics: Arc<Metrics>) -> Self {
         Self {
-            settings,
+            own_address: settings.host_port(),
             leadership,
             metrics,
-            http,
+            access: Access::new(settings),
+            forwarder: Forwarder::new(settings),
+            requests: RequestBudget::default(),
+            responses: ResponseBudget::default(),
+            turn: Mutex::default(),
         }
     }
 
-    /// Answers one request.
-    pub async fn answer(self, peer: SocketAddr, request: Request<Body>) -> Response<Body> {
-        let metrics = Arc::clone(&self.metrics);
-        let response = match request.uri().path() {
-            "/metrics" | "/metrics/prometheus" => self.show_metrics().await,
-            path if path != "/ping" && !self.is_allowed(request.headers()) => {
-                let mut response = refuse(
-                    StatusCode::UNAUTHORIZED,
-                    "this Marathon wants a user and a password",
-                );
-                let scheme = "Basic realm=\"Marathon\", charset=\"UTF-8\"";
-                set_header(response.headers_mut(), header::WWW_AUTHENTICATE, scheme);
-                response
-            }
-            _ => self.find_answer(peer, request).await,
-        };
-        metrics.count_answer(response.status());
+    /// Responds to one request.
+    pub async fn respond(
+        &self,
+        connection: &Arc<Connection>,
+        peer: SocketAddr,
+        request: Request<Body>,
+    ) -> Response {
+        let mut response = self.admit(connection, peer, request).await.into_response();
+        if response.status() == StatusCode::UNAUTHORIZED {
+            response.headers_mut().insert(header::WWW_AUTHENTICATE, CHALLENGE);
+        }
+        self.metrics.count_response(response.status());
         response
     }
 
-    /// Whether a request has the user and the password, if there is one.
-    fn is_allowed(&self, headers: &HeaderMap) -> bool {
-        let Some(login) = &self.settings.http_credentials else {
-            return true;
+    async fn admit(
+        &self,
+        connection: &Arc<Connection>,
+        peer: SocketAddr,
+        request: Request<Body>,
+    ) -> Result<Response, ApiError> {
+        let (parts, body) = request.into_parts();
+        let endpoint = Endpoint::of(&parts);
+        if !endpoint.is_public() {
+            self.access.check(&parts)?;
+        }
+        let body = if endpoint.is_public() || parts.method.is_safe() {
+            Bytes::new()
+        } else {
+            self.requests.read(body).await?
         };
-        let given = headers.get(header::AUTHORIZATION).map(HeaderValue::as_bytes);
-        let given = given.unwrap_or_default();
-        let wanted = format!("Basic {}", STANDARD.encode(login));
-        // The time that this takes does not tell how much of it is right.
-        let pairs = given.iter().zip(wanted.as_bytes());
-        let difference = pairs.fold(0, |difference, (one, other)| difference | (one ^ other));
-        given.len() == wanted.len() && difference == 0
+        let mut busy = connection.busy();
+        let request = Received {
+            endpoint,
+            parts,
+            body,
+            peer,
+            connection,
+        };
+        match endpoint {
+            Endpoint::Prometheus => self.prometheus_metrics().await,
+            Endpoint::Events => {
+                busy.begin_stream()?;
+                let response = self.dispatch(request).await?;
+                // The stream owns `busy` until it ends.
+                let keep_busy = move |frame| {
+                    let _ = &busy;
+                    frame
+                };
+                Ok(response.map(|body| Body::new(body.map_frame(keep_busy))))
+            }
+            _ => self.dispatch(request).await,
+        }
     }
 
-    async fn show_metrics(&self) -> Response<Body> {
+    /// Each Marathon has metrics of its own for Prometheus, which scrapes all of them.
+    async fn prometheus_metrics(&self) -> Result<Response, ApiError> {
         let leadership = self.leadership.borrow().clone();
         let Leadership::Leading(leader) = leadership else {
-            return self.metrics.answer(None);
+            return Ok(self.metrics.snapshot(None).to_prometheus());
         };
-        let state = leader.state.lock().await;
-        self.metrics.answer(Some(&state)).into_response()
+        let _turn = self.take_turn().await?;
+        Ok(leader.metrics().await.to_prometheus())
     }
 
-    async fn find_answer(mut self, peer: SocketAddr, request: Request<Body>) -> Response<Body> {
-        let (parts, body) = request.into_parts();
-        let body = match request::read_body(body).await {
-            Ok(body) => Bytes::from(body),
-            Err(refusal) => return refusal.into_response(),
-        };
-        let own_address = self.settings.host_port();
-        let deadline = Instant::now() + PATIENCE;
+    async fn dispatch(&self, request: Received<'_>) -> Result<Response, ApiError> {
+        let mut leadership = self.leadership.clone();
+        let deadline = Instant::now() + LEADER_TIMEOUT;
         let mut problem = "no Marathon leads at the moment".to_owned();
         while Instant::now() < deadline {
-            let leadership = self.leadership.borrow_and_update().clone();
-            let next_look = match leadership {
-                Leadership::Leading(leader) => {
-                    // One that steps down has nothing to store.
-                    let changes = !parts.method.is_safe() && parts.uri.path() != "/v2/leader";
-                    let request = Request::from_parts(parts, body);
-                    let mut response = routes::answer(Arc::clone(&leader), peer, request).await;
-                    if changes && !leader.stored().await {
-                        let message =
-                            "this Marathon no longer leads, and does not know whether the change was stored";
-                        return refuse(StatusCode::SERVICE_UNAVAILABLE, message);
-                    }
-                    set_header(response.headers_mut(), LEADER, &format!("http://{own_address}"));
-                    return response;
-                }
-                Leadership::Following(Some(leader)) if leader != own_address => {
-                    match self.forward(&leader, &parts, body.clone()).await {
-                        Ok(response) => return response,
-                        Err(Failure::NotAnswered(status, error)) if !parts.method.is_safe() => {
-                            return refuse(status, &error);
+            let current = leadership.borrow_and_update().clone();
+            let next_attempt = match current {
+                Leadership::Leading(leader) => return self.lead(&leader, request).await,
+                Leadership::Following(Some(leader)) if leader != self.own_address => {
+                    let (parts, body) = (&request.parts, request.body.clone());
+                    match self.forwarder.send(&leader, parts, body).await {
+                        Ok(response) => return Ok(response),
+                        Err(Failure::NoResponse(status, error)) if !parts.method.is_safe() => {
+                            return Err(ApiError::new(status, error));
                         }
-                        Err(Failure::NotSent(error) | Failure::NotAnswered(_, error)) => problem = error,
+                        Err(Failure::NotSent(error) | Failure::NoResponse(_, error)) => problem = error,
                     }
                     deadline.min(Instant::now() + RETRY_INTERVAL)
                 }
                 Leadership::Following(_) => deadline,
             };
-            let _ = timeout_at(next_look, self.leadership.changed()).await;
+            let _ = timeout_at(next_attempt, leadership.changed()).await;
         }
-        refuse(StatusCode::SERVICE_UNAVAILABLE, &problem)
+        Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, problem))
     }
 
-    async fn forward(&self, leader: &str, parts: &Parts, body: Bytes) -> Result<Response<Body>, Failure> {
-        let own_address = self.settings.host_port();
-        let via = format!("1.1 {own_address}");
-        let not_sent = |error: &dyn std::fmt::Display| Failure::NotSent(error.to_string());
-        if parts.headers.get_all(VIA).iter().any(|seen| *seen == via) {
-            // The other one believes that this one leads. One of them will soon know better.
-            let error = format!("{own_address} and {leader} each take the other for the leader");
-            return Ok(refuse(StatusCode::BAD_GATEWAY, &error));
-        }
-        let target = parts.uri.path_and_query().map_or("/", |path| path.as_str());
-        let mut request = Request::builder()
-            .method(parts.method.clone())
-            .uri(format!("http://{leader}{target}"))
-            .version(Version::HTTP_11)
-            .body(Body::from(body))
-            .map_err(|error| not_sent(&error))?;
-        request.headers_mut().clone_from(&parts.headers);
-        for name in [header::HOST, header::TRANSFER_ENCODING, header::EXPECT] {
-            request.headers_mut().remove(name);
-        }
-        let via = HeaderValue::from_str(&via).map_err(|error| not_sent(&error))?;
-        request.headers_mut().append(VIA, via.clone());
-        if matches!(*request.method(), Method::GET | Method::HEAD) {
-            request.headers_mut().remove(header::CONTENT_LENGTH);
-        }
-
-        let patience = self.settings.proxy_read_timeout;
-        let response = match timeout(patience, self.http.request(request)).await {
-            Ok(Ok(response)) => response,
-            Ok(Err(error)) if error.is_connect() => {
-                return Err(Failure::NotSent(format!(
-                    "cannot connect to the leader, {leader}"
-                )));
+    /// Responds as the leader. A change is acknowledged only after it is stored.
+    async fn lead(&self, leader: &Arc<Leader>, received: Received<'_>) -> Result<Response, ApiError> {
+        let (endpoint, is_safe) = (received.endpoint, received.parts.method.is_safe());
+        let request = ApiRequest::new(Arc::clone(leader), received.peer, received.parts, received.body);
+        let mut response = if endpoint.uses_state() {
+            let response = self
+                .respond_in_turn(endpoint, &request, received.connection)
+                .await?;
+            if !is_safe && !leader.stored().await {
+                let message =
+                    "this Marathon no longer leads, and does not know whether the change was stored";
+                return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message));
             }
-            Ok(Err(error)) => {
-                let error = format!("the leader, {leader}, has not answered: {error}");
-                return Err(Failure::NotAnswered(StatusCode::BAD_GATEWAY, error));
-            }
-            Err(_) => {
-                let error = format!("the leader, {leader}, has not answered for {patience:?}");
-                return Err(Failure::NotAnswered(StatusCode::GATEWAY_TIMEOUT, error));
-            }
+            response
+        } else {
+            routes::respond(endpoint, &request).await
         };
-        let (mut parts, body) = response.into_parts();
-        parts.headers.insert(VIA, via);
-        let data = BodyDataStream::new(body).timeout(MAX_SILENCE);
-        let data = data.map(|data| data.map_err(io::Error::other)?.map_err(io::Error::other));
-        Ok(Response::from_parts(parts, Body::from_stream(data)))
+        if let Ok(address) = HeaderValue::from_str(&format!("http://{}", self.own_address)) {
+            response.headers_mut().insert(LEADER, address);
+        }
+        Ok(response)
     }
-}
 
-fn set_header(headers: &mut HeaderMap, name: HeaderName, value: &str) {
-    if let Ok(value) = HeaderValue::from_str(value) {
-        headers.insert(name, value);
+    async fn respond_in_turn(
+        &self,
+        endpoint: Endpoint,
+        request: &ApiRequest,
+        connection: &Connection,
+    ) -> Result<Response, ApiError> {
+        let mut reserved = None;
+        loop {
+            let turn = self.take_turn().await?;
+            let response = routes::respond(endpoint, request).await;
+            let close = connection.close_signal();
+            let dropped = match self.responses.count(response, reserved, close).await {
+                Ok(response) => return Ok(response),
+                Err(dropped) => dropped,
+            };
+            drop(turn);
+            if !request.parts.method.is_safe() {
+                let status = dropped.status;
+                return Ok(dropped.into_error(status).into_response());
+            }
+            // A read is repeated when there is room for its response.
+            reserved = self.responses.reserve(&dropped).await;
+            if reserved.is_none() {
+                return Err(dropped.into_error(StatusCode::SERVICE_UNAVAILABLE));
+            }
+        }
     }
-}
 
-/// An answer that is only a message.
-fn refuse(status: StatusCode, message: &str) -> Response<Body> {
-    let mut response = Response::new(Body::from(json!({"message": message}).to_string()));
-    *response.status_mut() = status;
-    set_header(response.headers_mut(), header::CONTENT_TYPE, "application/json");
-    response
+    async fn take_turn(&self) -> Result<MutexGuard<'_, ()>, ApiError> {
+        let turn = timeout(TURN_TIMEOUT, self.turn.lock()).await.map_err(|_| {
+            let message = format!("this request has waited for others for {TURN_TIMEOUT:?}; try again");
+            ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
+        })?;
+        // With a single thread, a queue of expensive requests would otherwise starve the session with ZooKeeper.
+        yield_now().await;
+        Ok(turn)
+    }
 }

@@ -18,6 +18,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 
+use super::connections::{Connection, Connections};
 use super::leader_proxy::LeaderProxy;
 use super::tls::Certificate;
 
@@ -25,13 +26,16 @@ use super::tls::Certificate;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// For how many milliseconds a client may take nothing of what is sent to it, such as events.
 const UNREAD_TIMEOUT: u32 = 30_000;
+/// The longest head of a request, and how much of a body is read at a time.
+const BUFFER_BYTES: usize = 32 << 10;
 
 /// Serves until `shutdown` turns true. Then no connection is accepted any more, and it returns when the last request is answered.
 /// With a certificate, it speaks HTTPS.
 pub async fn run(
     listener: TcpListener,
     certificate: Option<Arc<Certificate>>,
-    proxy: LeaderProxy,
+    connections: Arc<Connections>,
+    proxy: Arc<LeaderProxy>,
     mut shutdown: watch::Receiver<bool>,
 ) {
     // Each connection holds a sender.
@@ -45,16 +49,25 @@ pub async fn run(
             Ok((stream, peer)) => {
                 // This fails only if the client has gone already.
                 let _ = set_tcp_user_timeout(&stream, UNREAD_TIMEOUT);
-                let (proxy, shutdown, open) = (proxy.clone(), shutdown.clone(), open.clone());
+                let slot = connections.admit().await;
+                let (proxy, shutdown, open) = (Arc::clone(&proxy), shutdown.clone(), open.clone());
                 let tls = certificate.as_ref().map(|certificate| certificate.acceptor());
                 tokio::spawn(async move {
-                    match tls {
-                        None => serve(stream, peer, proxy, shutdown).await,
-                        Some(tls) => {
-                            if let Ok(Ok(stream)) = timeout(IDLE_TIMEOUT, tls.accept(stream)).await {
-                                serve(stream, peer, proxy, shutdown).await;
+                    let close = slot.close_signal();
+                    let serving = async {
+                        match tls {
+                            None => serve(stream, peer, &slot, &proxy, shutdown).await,
+                            Some(tls) => {
+                                if let Ok(Ok(stream)) = timeout(IDLE_TIMEOUT, tls.accept(stream)).await {
+                                    serve(stream, peer, &slot, &proxy, shutdown).await;
+                                }
                             }
                         }
+                    };
+                    tokio::select! {
+                        biased;
+                        () = close.notified() => {}
+                        () = serving => {}
                     }
                     drop(open);
                 });
@@ -73,15 +86,17 @@ pub async fn run(
 async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     peer: SocketAddr,
-    proxy: LeaderProxy,
+    slot: &Arc<Connection>,
+    proxy: &LeaderProxy,
     mut shutdown: watch::Receiver<bool>,
 ) {
     let service = service_fn(|request: Request<Incoming>| {
-        let answer = proxy.clone().answer(peer, request.map(Body::new));
-        async { Ok::<_, Infallible>(answer.await) }
+        let response = proxy.respond(slot, peer, request.map(Body::new));
+        async { Ok::<_, Infallible>(response.await) }
     });
     let mut server = http1::Builder::new();
     server.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
+    server.max_buf_size(BUFFER_BYTES);
     let mut connection = pin!(server.serve_connection(TokioIo::new(stream), service));
     // Errors are not logged: they only mean that the client has gone or was idle for too long.
     tokio::select! {

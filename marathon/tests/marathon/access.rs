@@ -1,16 +1,17 @@
-//! Who gets answers: passwords, HTTPS, metrics.
+//! Who gets responses: passwords, HTTPS, metrics, and the pages of other sites.
 
 use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use mesoscloud_support::mesos::Mesos;
-use mesoscloud_support::{free_port, http};
+use mesoscloud_support::{free_port, http, seconds};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
+use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 #[tokio::test]
@@ -51,10 +52,20 @@ async fn a_password_and_a_certificate_protect_all_but_ping_and_metrics() {
     let metrics = http::get(marathon.port, "/metrics").await.unwrap().body;
     for line in [
         "marathon_leading 1",
+        "marathon_apps 0",
+        "marathon_apps_active_gauge 0",
+        "marathon_tasks{state=\"running\"} 0",
+        "marathon_instances_running_gauge 0",
         "marathon_http_requests_total{code=\"401\"} 2",
     ] {
         assert!(metrics.contains(line), "{line}: {metrics}");
     }
+
+    let headers = [("accept", "application/json")];
+    let metrics = http::send("GET", marathon.port, "/metrics", &headers, "").await;
+    let metrics = metrics.unwrap().json();
+    assert_eq!(metrics["gauges"]["marathon.apps.active.gauge"]["value"], 0);
+    assert_eq!(metrics["counters"]["marathon.http_requests.401"]["count"], 2);
 
     let mut roots = RootCertStore::empty();
     roots.add(certified.cert.der().clone()).unwrap();
@@ -75,4 +86,40 @@ async fn a_password_and_a_certificate_protect_all_but_ping_and_metrics() {
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.unwrap();
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+}
+
+#[tokio::test]
+async fn leader_and_standby_reject_other_sites_and_wait_for_no_needless_body() {
+    let mesos = Mesos::shared().await;
+    let (leader, standby) = mesos.site().await.start_pair().await;
+    for port in [leader.port, standby.port] {
+        let app = format!(r#"{{"id": "/at-{port}", "cmd": "true", "instances": 0}}"#);
+        for (header, status) in [
+            (("origin", "http://other.example".to_owned()), 403),
+            (("sec-fetch-site", "cross-site".to_owned()), 403),
+            (("origin", format!("http://127.0.0.1:{port}")), 201),
+        ] {
+            let response = http::send("POST", port, "/v2/apps", &[(header.0, &header.1)], &app).await;
+            assert_eq!(response.unwrap().status, status, "{header:?}");
+        }
+        // These bodies never arrive.
+        for (request, length, status) in [
+            ("GET /ping", 1000, 200),
+            ("POST /ping", 1000, 405),
+            ("GET /metrics", 1000, 200),
+            ("POST /v2/apps", 1 << 30, 413),
+        ] {
+            let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+            let head = format!("{request} HTTP/1.1\r\nhost: localhost\r\ncontent-length: {length}\r\n\r\n");
+            stream.write_all(head.as_bytes()).await.unwrap();
+            let mut line = [0; 12];
+            let read = timeout(seconds(30), stream.read_exact(&mut line)).await;
+            read.expect(request).unwrap();
+            assert_eq!(
+                String::from_utf8_lossy(&line),
+                format!("HTTP/1.1 {status}"),
+                "{request}"
+            );
+        }
+    }
 }

@@ -26,8 +26,6 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ("empty 2/body/http_config", SETTINGS),
     ("empty 2/body/marathon_config", SETTINGS),
     ("empty 2/body/zookeeper_config", SETTINGS),
-    ("empty 13/", "metrics are in the format of Prometheus"),
-    ("standby 5/", "metrics are in the format of Prometheus"),
     ("empty 14/headers/location", REDIRECT),
     ("standby 7/headers", REDIRECT),
     ("empty 15/", "there are no pages of help"),
