@@ -10,6 +10,7 @@ mod api;
 mod engine;
 mod error;
 mod leader;
+mod mesos;
 mod server;
 mod settings;
 mod storage;
@@ -24,8 +25,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::leader::driver::Masters;
 use crate::leader::election::{Candidate, Leadership};
+use crate::leader::masters::Masters;
 use crate::leader::metrics::Metrics;
 use crate::server::connections::{self, Connections};
 use crate::server::leader_proxy::LeaderProxy;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::{CommandFactory as _, Parser};
 
+const TASK_KILLING: &str = "task_killing";
 const PREFIX: &str = "MARATHON_";
 
 /// Flags of the original that would do harm if they were ignored, and what to do instead.
@@ -40,7 +41,7 @@ const WITHOUT_EFFECT: &str = "
     default_accepted_resource_roles deployment_manager_request_timeout deprecated_features disable_checkpoint disable_ha
     disable_http_compression disable_internal_version_caching disable_mesos_authentication disable_metrics
     disable_revive_offers_for_new_apps disable_store_cache disable_suppress_offers disable_tracing disable_zk_compression
-    draining_seconds enable_features event_stream_max_outstanding_messages event_subscriber executor
+    draining_seconds event_stream_max_outstanding_messages event_subscriber executor
     gpu_scheduling_behavior group_manager_request_timeout group_versions_cache_size ha http_compression http_endpoints
     http_event_callback_slow_consumer_timeout http_event_request_timeout http_max_concurrent_requests http_realm
     internal_store_backend internal_version_caching kill_chunk_size kill_retry_timeout killbatchduration killsperbatch
@@ -135,6 +136,9 @@ pub struct Settings {
     /// Marathon asks for offers of all agents at most once in this time, in milliseconds
     #[arg(long = "min_revive_offers_interval", default_value = "1000", value_parser = millis)]
     pub revive_interval: Duration,
+    /// With task_killing, each kill is published as the status TASK_KILLING. The original's other features have no effect
+    #[arg(long, num_args = 0..=1, default_value = "", default_missing_value = "", hide_default_value = true)]
+    enable_features: String,
 }
 
 fn millis(text: &str) -> Result<Duration, ParseIntError> {
@@ -240,6 +244,9 @@ impl Settings {
             let wrong = text.split("\n\n").next().unwrap_or_default();
             wrong.trim_start_matches("error: ").to_owned()
         })?;
+        for name in settings.features().filter(|name| *name != TASK_KILLING) {
+            tracing::warn!("the feature {name} has no effect in this Marathon");
+        }
         let login = settings.http_credentials.as_ref();
         if login.is_some_and(|login| !login.contains(':')) {
             return Err("--http_credentials must have the form user:password".to_owned());
@@ -256,6 +263,17 @@ impl Settings {
         secret.map(Some).map_err(|error| {
             format!("cannot read the file of --mesos_authentication_secret_file, {path}: {error}")
         })
+    }
+
+    fn features(&self) -> impl Iterator<Item = &str> {
+        self.enable_features
+            .split(',')
+            .map(str::trim)
+            .filter(|name| !name.is_empty())
+    }
+
+    pub fn has_task_killing(&self) -> bool {
+        self.features().any(|name| name == TASK_KILLING)
     }
 
     /// Where people find the web page.

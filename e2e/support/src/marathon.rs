@@ -43,9 +43,11 @@ impl Site {
     /// Starts a Marathon at this port. `more` are further settings.
     pub fn start_at(&self, port: u16, more: &[(&str, &str)]) -> Marathon {
         let port_text = port.to_string();
-        let settings: [(&str, &str); 5] = [
+        let settings: [(&str, &str); 6] = [
             ("MARATHON_MASTER", &self.masters),
             ("MARATHON_ZK", &self.zk),
+            // Tests leave tasks behind, and no new Marathon registers beside those of its own name.
+            ("MARATHON_FRAMEWORK_NAME", &self.path),
             ("MARATHON_HOSTNAME", "127.0.0.1"),
             ("MARATHON_HTTP_PORT", &port_text),
             // Otherwise tasks wait for offers.

@@ -137,11 +137,7 @@ async fn find(leader: &Leader, task: &str) -> Result<Sandbox, ApiError> {
     let state = leader.state.lock().await;
     let running = state.tasks.get(task).map(|task| task.slave.clone());
     let mut failures = state.failures.values();
-    let failed = || {
-        failures.find(|failure| failure["taskId"] == task)?["slaveId"]
-            .as_str()
-            .map(str::to_owned)
-    };
+    let failed = || Some(failures.find(|failure| failure.task_id == task)?.slave_id.clone());
     let gone = |what: &str| ApiError::new(StatusCode::NOT_FOUND, format!("{what} task '{task}' any more"));
     let slave = running
         .or_else(failed)

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use mesoscloud_marathon_api::error::ValidationError;
 use mesoscloud_marathon_api::id;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::app_route::wildcard;
 use super::parameters::Parameters;
@@ -44,8 +44,8 @@ pub fn list(state: &State, parameters: &Parameters) -> Response {
     let tasks = state.apps.values().flat_map(|app| {
         let ports = app.service_ports();
         state.tasks.of(&app.id).filter(is_wanted).map(move |task| {
-            let mut shown = task.to_json();
-            shown["servicePorts"] = json!(ports);
+            let mut shown = task.view();
+            shown.service_ports.clone_from(&ports);
             shown
         })
     });
@@ -55,7 +55,7 @@ pub fn list(state: &State, parameters: &Parameters) -> Response {
 /// The tasks of an app, or of all apps in a group.
 pub fn list_of(state: &State, app: &str) -> ApiResult {
     let Some(group) = wildcard(app) else {
-        return Ok(listed("tasks", tasks_of(state, app)?.map(Task::to_json)));
+        return Ok(listed("tasks", tasks_of(state, app)?.map(Task::view)));
     };
     if !state.groups.contains_key(group) {
         return Err(ApiError::unknown_group(group).with_details());
@@ -63,7 +63,7 @@ pub fn list_of(state: &State, app: &str) -> ApiResult {
     let apps = state.apps.keys().filter(|app| id::is_below(app, group));
     Ok(listed(
         "tasks",
-        apps.flat_map(|app| state.tasks.of(app)).map(Task::to_json),
+        apps.flat_map(|app| state.tasks.of(app)).map(Task::view),
     ))
 }
 
@@ -101,7 +101,7 @@ impl Kill {
     pub fn all_of(self, state: &mut State, app: &str, host: Option<&str>) -> ApiResult {
         let is_meant = |task: &&Task| host.is_none_or(|host| host == "*" || host == task.host);
         let tasks: Vec<&Task> = tasks_of(state, app)?.filter(is_meant).collect();
-        let shown = listed("tasks", tasks.iter().map(|task| task.to_json()));
+        let shown = listed("tasks", tasks.iter().map(|task| task.view()));
         self.apply(state, ids(&tasks), shown)
     }
 
@@ -110,7 +110,7 @@ impl Kill {
         let task = tasks_of(state, app)?.find(|task| task.id == id).ok_or_else(|| {
             ApiError::new(StatusCode::NOT_FOUND, format!("Task '{id}' does not exist")).with_details()
         })?;
-        let shown = ok(&BTreeMap::from([("task", task.to_json())]));
+        let shown = ok(&BTreeMap::from([("task", task.view())]));
         self.apply(state, ids(&[task]), shown)
     }
 
@@ -118,7 +118,7 @@ impl Kill {
     pub fn by_ids(self, state: &mut State, body: &Value) -> ApiResult {
         let tasks = read_ids(body)?.into_iter().filter_map(|id| state.tasks.get(id));
         let tasks: Vec<&Task> = tasks.filter(|task| state.apps.contains_key(&task.app)).collect();
-        let shown = listed("tasks", tasks.iter().map(|task| task.to_json()));
+        let shown = listed("tasks", tasks.iter().map(|task| task.view()));
         self.apply(state, ids(&tasks), shown)
     }
 

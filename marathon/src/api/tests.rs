@@ -32,6 +32,7 @@ fn state() -> State {
     let mut state = State::new(Rules {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
+        announces_killing: false,
     });
     let apps = [
         app(json!({"id": "/g/a", "cmd": "Sleep 1", "instances": 4})),

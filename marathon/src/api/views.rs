@@ -3,10 +3,10 @@
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Serialize, Serializer};
-use serde_json::Value;
 
 use crate::engine::State;
-use crate::engine::task::Task;
+use crate::engine::readiness::ReadinessResult;
+use crate::engine::task::{Task, TaskFailure, TaskView};
 
 /// What the names in `?embed=` can begin with. The original takes any of these everywhere, or none.
 const PREFIXES: [&str; 3] = ["group.apps.", "apps.", "app."];
@@ -70,8 +70,8 @@ impl Serialize for AppView<'_> {
             app,
             counts: embed.counts.then(|| Counts::of(tasks()).into()),
             deployments: embed.deployments.then_some(deployment.as_slice()),
-            readiness_check_results: embed.readiness.then(Vec::<()>::new),
-            tasks: embed.tasks.then(|| tasks().map(Task::to_json).collect()),
+            readiness_check_results: embed.readiness.then(|| state.readiness_results(&app.id)),
+            tasks: embed.tasks.then(|| tasks().map(Task::view).collect()),
             last_task_failure: state.failures.get(&app.id).filter(|_| embed.last_task_failure),
             tasks_stats: embed.task_stats.then(|| StatsByVersion::of(state, app)),
         };
@@ -81,7 +81,7 @@ impl Serialize for AppView<'_> {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct AppFields<'a, Readiness, Failure> {
+struct AppFields<'a> {
     #[serde(flatten)]
     app: &'a App,
     #[serde(flatten)]
@@ -89,11 +89,11 @@ struct AppFields<'a, Readiness, Failure> {
     #[serde(skip_serializing_if = "Option::is_none")]
     deployments: Option<&'a [Reference<'a>]>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    readiness_check_results: Option<Readiness>,
+    readiness_check_results: Option<Vec<ReadinessResult<'a>>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    tasks: Option<Vec<Value>>,
+    tasks: Option<Vec<TaskView<'a>>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    last_task_failure: Option<Failure>,
+    last_task_failure: Option<&'a TaskFailure>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tasks_stats: Option<StatsByVersion>,
 }

@@ -7,9 +7,6 @@ use std::time::Duration;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::time::Timestamp;
 
-/// A delay that has been over for so long is forgotten.
-const MEMORY: Duration = Duration::from_secs(60);
-
 /// Until when each app is delayed, and for how long it was. A new leader starts without delays, as in the original.
 #[derive(Debug, Default)]
 pub struct Backoff(HashMap<String, (Timestamp, Duration)>);
@@ -28,8 +25,9 @@ impl Backoff {
     /// Delays the next launch, because a task has ended by itself.
     pub fn increase(&mut self, app: &App, now: Timestamp) {
         let last = self.0.get(&app.id);
-        let last = last.filter(|(deadline, _)| now.since(*deadline) < MEMORY);
         let longest = Duration::from_secs(app.max_launch_delay_seconds);
+        // Tasks that have run for longer than the longest delay begin anew.
+        let last = last.filter(|(deadline, _)| now.since(*deadline) <= longest);
         let delay = match last {
             // The factor may be any number.
             Some((_, last)) => Duration::try_from_secs_f64(last.as_secs_f64() * app.backoff_factor),

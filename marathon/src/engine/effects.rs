@@ -6,6 +6,8 @@ use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::shared::Shared;
 use serde_json::Value;
 
+use crate::mesos::Call;
+
 /// What is stored under one name, and written anew as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Key {
@@ -28,8 +30,10 @@ pub struct Effects {
     pub changed: BTreeSet<Key>,
     /// New versions of apps, which are kept besides.
     pub versions: Vec<Shared<App>>,
-    /// Calls of Mesos' scheduler API, in order, as JSON without the framework's id.
-    pub calls: Vec<String>,
+    /// Calls of Mesos' scheduler API, in order.
+    pub calls: Vec<Call>,
+    /// The size of the tasks that they launch.
+    pub launch_bytes: usize,
     /// How many offers these calls accept and decline.
     pub accepted_offers: usize,
     pub declined_offers: usize,
@@ -40,11 +44,6 @@ pub struct Effects {
 impl Effects {
     pub fn is_empty(&self) -> bool {
         self.changed.is_empty() && self.versions.is_empty() && self.calls.is_empty() && self.events.is_empty()
-    }
-
-    /// Adds a call. Thousands may have to wait, and as text they take a tenth of the memory.
-    pub fn call(&mut self, call: &Value) {
-        self.calls.push(call.to_string());
     }
 
     pub fn publish(&mut self, kind: &'static str, fields: Value) {

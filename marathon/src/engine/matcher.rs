@@ -1,262 +1,212 @@
-//! Decides which tasks fit an offer.
-
-use std::collections::BTreeMap;
+//! Whether a task fits what is left of an offer.
 
 use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::constraint::{Constraint, Operator};
-use mesoscloud_marathon_api::shared::Shared;
-use serde_json::Value;
+use rand::RngExt as _;
+use rand::rngs::StdRng;
 
-use super::queue::Reason;
+use super::queue::{Reason, Reasons};
+use crate::mesos::{Amount, Offer};
 
-/// Where a task runs or could run: the slave's attributes, and its `hostname`.
-pub type Place = BTreeMap<String, String>;
+const RESOURCES: [(&str, Reason); 3] = [
+    ("cpus", Reason::InsufficientCpus),
+    ("mem", Reason::InsufficientMemory),
+    ("disk", Reason::InsufficientDisk),
+];
+
+/// What each task of an app needs.
+pub struct Demand {
+    amounts: [Amount; 3],
+    /// The host ports as they are declared. 0 is any.
+    ports: Vec<u16>,
+    /// Those that are not 0, each once: one port can be declared for TCP and for UDP.
+    fixed_ports: Vec<u16>,
+    port_count: usize,
+}
+
+impl Demand {
+    pub fn of(app: &App) -> Self {
+        let ports = app.host_ports();
+        let (mut fixed_ports, any): (Vec<u16>, Vec<u16>) = ports.iter().partition(|port| **port != 0);
+        fixed_ports.sort_unstable();
+        fixed_ports.dedup();
+        Self {
+            amounts: [app.cpus, app.mem, app.disk].map(Amount::from),
+            port_count: fixed_ports.len() + any.len(),
+            ports,
+            fixed_ports,
+        }
+    }
+}
 
 /// What no task has been given yet of an offer.
-pub struct Offer {
-    pub place: Shared<Place>,
-    /// CPUs, and megabytes of memory and disk.
-    amounts: [f64; 3],
-    ports: Vec<u16>,
-    /// The time from which the agent is not available, in nanoseconds.
-    maintenance: Option<i64>,
+pub struct Supply {
+    amounts: [Amount; 3],
+    /// The first and the last port of each range.
+    ports: Vec<(u16, u16)>,
+    port_count: usize,
 }
 
-impl Offer {
-    pub fn read(offer: &Value) -> Self {
-        let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-        let mut place = Place::new();
-        for attribute in list(&offer["attributes"]) {
-            if let Some(value) = attribute_text(&attribute) {
-                place.insert(attribute["name"].as_str().unwrap_or_default().to_owned(), value);
-            }
-        }
-        for (name, path) in [
-            ("hostname", "/hostname"),
-            ("@hostname", "/hostname"),
-            ("@region", "/domain/fault_domain/region/name"),
-            ("@zone", "/domain/fault_domain/zone/name"),
-        ] {
-            if let Some(value) = offer.pointer(path).and_then(Value::as_str) {
-                place.insert(name.to_owned(), value.to_owned());
-            }
-        }
-
+impl Supply {
+    pub fn of(offer: &Offer) -> Self {
         // Persistent volumes and mounted disks are not for everybody.
-        let resources = list(&offer["resources"]).into_iter();
-        let resources: Vec<Value> = resources.filter(|resource| resource["disk"].is_null()).collect();
-        let amount = |name: &str| {
-            let named = resources.iter().filter(|resource| resource["name"] == name);
-            named
-                .filter_map(|resource| resource["scalar"]["value"].as_f64())
-                .sum()
+        let named = |name: &'static str| {
+            offer
+                .resources
+                .iter()
+                .filter(move |it| it.name == name && it.disk.is_none())
         };
-        let ports = resources.iter().filter(|resource| resource["name"] == "ports");
-        let ports = ports.flat_map(|resource| list(&resource["ranges"]["range"]));
-        let ports = ports.flat_map(|range| {
-            let bound = |name: &str| range[name].as_u64().unwrap_or_default();
-            (bound("begin")..=bound("end")).filter_map(|port| u16::try_from(port).ok())
+        let amount = |(name, _)| {
+            Amount::from(
+                named(name)
+                    .filter_map(|it| it.scalar)
+                    .map(|it| it.value)
+                    .sum::<f64>(),
+            )
+        };
+        let ranges = named("ports")
+            .filter_map(|it| it.ranges.as_ref())
+            .flat_map(|it| &it.range);
+        let ranges = ranges.filter_map(|range| {
+            let (first, last) = (
+                u16::try_from(range.begin.max(1)).ok()?,
+                u16::try_from(range.end).unwrap_or(u16::MAX),
+            );
+            (first <= last).then_some((first, last))
         });
+        let ports: Vec<(u16, u16)> = ranges.collect();
         Self {
-            place: place.into(),
-            amounts: ["cpus", "mem", "disk"].map(amount),
-            ports: ports.collect(),
-            maintenance: offer["unavailability"]["start"]["nanoseconds"].as_i64(),
+            amounts: RESOURCES.map(amount),
+            port_count: ports
+                .iter()
+                .map(|(first, last)| usize::from(last - first) + 1)
+                .sum(),
+            ports,
         }
     }
 
-    /// Takes what a task of `app` needs, and returns its host ports; or why the task does not fit. `placed` is where the
-    /// app's other tasks run.
-    pub fn take(&mut self, app: &App, placed: &[&Place]) -> Result<Vec<u16>, Vec<Reason>> {
-        let mut constraints = app.constraints.iter();
-        if !constraints.all(|constraint| allows(constraint, &self.place, placed)) {
-            return Err(vec![Reason::UnfulfilledConstraint]);
+    /// What is missing for a task.
+    pub fn lacks(&self, demand: &Demand) -> Reasons {
+        let mut reasons = Reasons::default();
+        for ((wanted, offered), (_, reason)) in demand.amounts.iter().zip(&self.amounts).zip(RESOURCES) {
+            if wanted > offered {
+                reasons.insert(reason);
+            }
         }
-        if self.maintenance.is_some_and(|start| start <= nanoseconds_now()) {
-            return Err(vec![Reason::AgentMaintenance]);
+        if demand.port_count > self.port_count
+            || demand
+                .fixed_ports
+                .iter()
+                .any(|port| self.range_of(*port).is_none())
+        {
+            reasons.insert(Reason::InsufficientPorts);
         }
-        let wanted = [app.cpus, app.mem, app.disk];
-        let reasons = [
-            Reason::InsufficientCpus,
-            Reason::InsufficientMemory,
-            Reason::InsufficientDisk,
-        ];
-        // Mesos counts in thousandths.
-        let missing = wanted.iter().zip(self.amounts).zip(reasons);
-        let missing = missing.filter(|((wanted, offered), _)| **wanted >= offered + 0.0005);
-        let mut missing: Vec<Reason> = missing.map(|(_, reason)| reason).collect();
-        let ports = take_ports(&self.ports, app.host_ports());
-        if ports.is_none() {
-            missing.push(Reason::InsufficientPorts);
-        }
-        let (Some((ports, free)), true) = (ports, missing.is_empty()) else {
-            return Err(missing);
-        };
-        self.ports = free;
-        for (offered, wanted) in self.amounts.iter_mut().zip(wanted) {
-            *offered -= wanted;
-        }
-        Ok(ports)
+        reasons
     }
-}
 
-/// The host ports for a task that wants these, of which 0 is any, and what is left of those that are `offered`.
-fn take_ports(offered: &[u16], mut wanted: Vec<u16>) -> Option<(Vec<u16>, Vec<u16>)> {
-    let mut free = offered.to_vec();
-    // The fixed ones first, so that they are not taken for others.
-    for port in wanted.iter().filter(|port| **port != 0) {
-        free.swap_remove(free.iter().position(|offered| offered == port)?);
-    }
-    for port in wanted.iter_mut().filter(|port| **port == 0) {
-        if free.is_empty() {
-            return None;
+    /// Takes what a task needs, of which nothing is missing. Returns its host ports.
+    pub fn take(&mut self, demand: &Demand, random: &mut StdRng) -> Vec<u16> {
+        for (offered, wanted) in self.amounts.iter_mut().zip(demand.amounts) {
+            offered.0 -= wanted.0;
         }
-        *port = free.swap_remove(rand::random_range(0..free.len()));
+        // The fixed ones first, so that they are not taken for others.
+        for port in &demand.fixed_ports {
+            self.remove_port(*port);
+        }
+        let mut ports = demand.ports.clone();
+        for port in ports.iter_mut().filter(|port| **port == 0) {
+            // At random, so that clients of a task that has just ended do not reach another one.
+            let (first, last) = self.ports[random.random_range(0..self.ports.len())];
+            *port = random.random_range(first..=last);
+            self.remove_port(*port);
+        }
+        ports
     }
-    Some((wanted, free))
-}
 
-fn nanoseconds_now() -> i64 {
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    now.map_or(0, |now| i64::try_from(now.as_nanos()).unwrap_or(i64::MAX))
-}
-
-/// An attribute as constraints see it: `rack1`, `1.5`, `[1-2,4-4]` or `{a,b}`.
-fn attribute_text(attribute: &Value) -> Option<String> {
-    if let Some(text) = attribute["text"]["value"].as_str() {
-        return Some(text.to_owned());
-    }
-    if let Some(number) = attribute["scalar"]["value"].as_f64() {
-        return Some(number_text(number));
-    }
-    if let Some(ranges) = attribute["ranges"]["range"].as_array() {
-        let ranges = ranges
+    fn range_of(&self, port: u16) -> Option<usize> {
+        self.ports
             .iter()
-            .map(|range| format!("{}-{}", range["begin"], range["end"]));
-        return Some(format!("[{}]", ranges.collect::<Vec<_>>().join(",")));
+            .position(|(first, last)| (*first..=*last).contains(&port))
     }
-    let items = attribute["set"]["item"].as_array()?.iter();
-    let mut items: Vec<&str> = items.filter_map(Value::as_str).collect();
-    items.sort_unstable();
-    Some(format!("{{{}}}", items.join(",")))
-}
 
-/// At most three decimals, as in Mesos.
-fn number_text(number: f64) -> String {
-    format!("{}", (number * 1000.0).round() / 1000.0)
-}
-
-/// Whether `[field, operator]` or `[field, operator, value]` allows one more task at this place.
-fn allows(constraint: &Constraint, place: &Place, placed: &[&Place]) -> bool {
-    let (field, value) = (&constraint.field, constraint.value().unwrap_or_default());
-    let matches = |text: &str| constraint.matches(text);
-    let Some(here) = place.get(field) else {
-        return constraint.operator == Operator::Unlike;
-    };
-    let count = |wanted: &String| {
-        let values = placed.iter().filter_map(|place| place.get(field));
-        values.filter(|value| *value == wanted).count()
-    };
-    match constraint.operator {
-        Operator::Unique => count(here) == 0,
-        Operator::MaxPer => value.parse().is_ok_and(|most: usize| count(here) < most),
-        Operator::Is => *here == value.parse().map_or_else(|_| value.to_owned(), number_text),
-        Operator::Cluster => (value.is_empty() || value == here) && count(here) == placed.len(),
-        Operator::Like => matches(here),
-        Operator::Unlike => !matches(here),
-        // `GROUP_BY`: first so many groups, then the smallest one.
-        Operator::GroupBy => {
-            let mut groups: Vec<&String> = placed.iter().filter_map(|place| place.get(field)).collect();
-            groups.sort_unstable();
-            groups.dedup();
-            let smallest = groups.iter().map(|group| count(group)).min().unwrap_or(0);
-            count(here) == 0 || groups.len() >= value.parse().unwrap_or(0) && count(here) == smallest
+    fn remove_port(&mut self, port: u16) {
+        if let Some(index) = self.range_of(port) {
+            let (first, last) = self.ports.swap_remove(index);
+            self.ports.extend((first < port).then(|| (first, port - 1)));
+            self.ports.extend((port < last).then(|| (port + 1, last)));
+            self.port_count -= 1;
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use rand::SeedableRng as _;
     use serde_json::json;
 
     use super::*;
 
-    #[test]
-    fn constraints_apply_to_hostnames_and_attributes() {
-        let place = |pairs: &[(&str, &str)]| -> Place {
-            let pairs = pairs.iter().copied();
-            pairs
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .collect()
-        };
-        let (a, b) = (
-            &place(&[("hostname", "a")]),
-            &place(&[("hostname", "b"), ("rack", "r1"), ("size", "1.5")]),
-        );
-        let cases: &[(&[&str], &Place, &[&Place], bool)] = &[
-            (&["hostname", "UNIQUE"], a, &[b], true),
-            (&["hostname", "UNIQUE"], a, &[a, b], false),
-            (&["hostname", "MAX_PER", "2"], a, &[a, b], true),
-            (&["hostname", "MAX_PER", "2"], a, &[a, b, a], false),
-            (&["rack", "MAX_PER", "2"], a, &[], false),
-            (&["hostname", "IS", "a"], a, &[], true),
-            (&["hostname", "IS", "a"], b, &[], false),
-            (&["size", "IS", "1.50"], b, &[], true),
-            (&["hostname", "CLUSTER", "a"], a, &[], true),
-            (&["hostname", "CLUSTER", "a"], b, &[], false),
-            (&["rack", "CLUSTER", "r1"], a, &[], false),
-            (&["rack", "CLUSTER", "r1"], b, &[a], false),
-            (&["rack", "LIKE", "r[12]"], b, &[], true),
-            (&["rack", "LIKE", "r"], b, &[], false),
-            (&["rack", "UNLIKE", "r1"], a, &[], true),
-            (&["rack", "UNLIKE", "r1"], b, &[], false),
-            (&["hostname", "GROUP_BY"], a, &[a, b, b], true),
-            (&["hostname", "GROUP_BY"], b, &[a, b, b], false),
-        ];
-        for (constraint, offered, placed, expected) in cases {
-            let words: Vec<String> = constraint.iter().map(|word| (*word).to_owned()).collect();
-            assert_eq!(
-                allows(&words.try_into().unwrap(), offered, placed),
-                *expected,
-                "{constraint:?}"
-            );
-        }
+    fn supply(first_port: u64, last_port: u64) -> Supply {
+        let amount = |name: &str, value: f64| json!({"name": name, "scalar": {"value": value}});
+        let ports = json!({"name": "ports", "ranges": {"range": [{"begin": first_port, "end": last_port}]}});
+        let volume = json!({"name": "disk", "scalar": {"value": 100}, "disk": {"persistence": {"id": "v"}}});
+        let resources = json!([amount("cpus", 0.3), amount("mem", 64.0), ports, volume]);
+        let offer = json!({"id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "a", "resources": resources});
+        Supply::of(&serde_json::from_value(offer).unwrap())
+    }
+
+    fn demand(cpus: f64, disk: f64, ports: &[u16]) -> Demand {
+        let ports: Vec<_> = ports.iter().map(|port| json!({"port": port})).collect();
+        let app =
+            json!({"cpus": cpus, "mem": 1, "disk": disk, "requirePorts": true, "portDefinitions": ports});
+        Demand::of(&serde_json::from_value(app).unwrap())
     }
 
     #[test]
-    fn an_offer_tells_why_a_task_does_not_fit() {
-        let resource = |name: &str, value: f64| json!({"name": name, "scalar": {"value": value}});
-        let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31001}]}});
-        let offer =
-            json!({"hostname": "a", "resources": [resource("cpus", 1.0), resource("mem", 64.0), ports]});
-        let mut busy = offer.clone();
-        busy["unavailability"] = json!({"start": {"nanoseconds": 1}});
-        for (offer, wanted, expected) in [
+    fn an_offer_is_used_until_something_is_missing() {
+        use Reason::{InsufficientCpus, InsufficientDisk, InsufficientPorts};
+        for (ports, demand, fitting, missing) in [
+            ((31000, 31999), demand(0.1, 0.0, &[]), 3, vec![InsufficientCpus]),
             (
-                &offer,
-                json!({"ports": [0, 31000], "requirePorts": true}),
-                Vec::new(),
+                (31000, 31999),
+                demand(1e308, 1.0, &[]),
+                0,
+                vec![InsufficientCpus, InsufficientDisk],
             ),
             (
-                &offer,
-                json!({"cpus": 2, "ports": [0, 0, 0]}),
-                vec![Reason::InsufficientCpus, Reason::InsufficientPorts],
+                (31000, 31999),
+                demand(0.1, 0.0001, &[]),
+                3,
+                vec![InsufficientCpus],
             ),
             (
-                &offer,
-                json!({"cpus": 2, "constraints": [["hostname", "IS", "b"]]}),
-                vec![Reason::UnfulfilledConstraint],
+                (31000, 31001),
+                demand(0.1, 0.0, &[0, 31000]),
+                1,
+                vec![InsufficientPorts],
             ),
-            (&busy, json!({}), vec![Reason::AgentMaintenance]),
+            ((53, 53), demand(0.1, 0.0, &[53, 53]), 1, vec![InsufficientPorts]),
+            (
+                (65530, u64::MAX),
+                demand(0.001, 0.0, &[0, 0]),
+                3,
+                vec![InsufficientPorts],
+            ),
+            ((0, 2), demand(0.001, 0.0, &[0]), 2, vec![InsufficientPorts]),
         ] {
-            let mut definition = json!({"id": "/a", "cmd": "x", "mem": 32});
-            definition
-                .as_object_mut()
-                .unwrap()
-                .extend(wanted.as_object().unwrap().clone());
-            let app = App::read(None, None, &definition).unwrap();
-            let taken = Offer::read(offer).take(&app, &[]);
-            assert_eq!(taken.err().unwrap_or_default(), expected, "{wanted}");
+            let (mut supply, mut random) = (supply(ports.0, ports.1), StdRng::seed_from_u64(1));
+            let (mut count, mut given) = (0, Vec::new());
+            while supply.lacks(&demand).is_empty() {
+                given.extend(supply.take(&demand, &mut random));
+                count += 1;
+            }
+            assert_eq!(
+                (count, supply.lacks(&demand)),
+                (fitting, missing.into_iter().collect()),
+                "{ports:?}"
+            );
+            given.sort_unstable();
+            given.dedup();
+            assert_eq!(given.len(), fitting * demand.port_count, "{given:?}");
         }
     }
 }

@@ -6,22 +6,31 @@
 //! A task counts as running from the moment at which its launch is stored until Mesos says that it has ended. What Mesos has not said yet
 //! is no reason to kill a task, or to launch another one in its place.
 
+mod announce;
 pub mod backoff;
 mod checks;
 pub mod deployment;
 mod effects;
+mod environment;
 pub mod health;
+mod master;
 mod matcher;
 mod offers;
 pub mod operations;
+mod place;
 pub mod plan;
+mod ports;
+pub mod probe;
 mod progress;
 pub mod queue;
+pub mod readiness;
 pub mod records;
 #[cfg(test)]
 mod scenarios;
+mod settle;
 #[cfg(test)]
 mod simulation;
+mod spread;
 mod state;
 mod status;
 pub mod task;
@@ -29,6 +38,7 @@ mod task_info;
 mod tasks;
 pub mod tree;
 mod unreachable;
+mod victims;
 
 pub use self::effects::{Effects, Key};
 pub use self::state::{Rules, State};

@@ -1,148 +1,221 @@
 //! What becomes of Mesos' offers.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::shared::Shared;
-use serde_json::{Value, json};
+use mesoscloud_marathon_api::time::Timestamp;
 
+use super::announce::Condition;
 use super::effects::Key;
-use super::matcher::{Offer, Place};
-use super::queue::Reason;
+use super::health::Health;
+use super::matcher::{Demand, Supply};
+use super::place::{self, Place};
+use super::plan::is_outdated;
+use super::ports;
+use super::queue::{Reason, Reasons};
+use super::spread::Spread;
 use super::state::State;
 use super::task::Task;
 use super::task_info::task_info;
+use crate::mesos::{Call, Filters, Offer, TaskInfo};
 
 /// How many tasks one offer gets at most. What is left of it is offered again at once.
 const TASKS_PER_OFFER: usize = 100;
+/// How many bytes of launches can wait to be stored and sent. Further offers are given back, and come again at once.
+const LAUNCH_BUDGET_BYTES: usize = 8 << 20;
 /// For how many seconds an agent is not offered again, unless there are new tasks.
-const DECLINE_DURATION: u32 = 120;
+const DECLINE_SECONDS: u32 = 120;
 
 /// An offer with the tasks that it gets.
-struct Candidate<'a> {
-    offered: &'a Value,
-    offer: Offer,
-    launched: Vec<Value>,
-    /// Why the last task of each app did not fit. There is no reason if it did.
-    outcomes: BTreeMap<String, Vec<Reason>>,
+struct Candidate {
+    offer: Arc<Offer>,
+    place: Shared<Place>,
+    supply: Supply,
+    is_in_maintenance: bool,
+    launched: Vec<TaskInfo>,
+}
+
+/// An app that needs tasks.
+struct Seeker<'a> {
+    app: &'a App,
+    missing: usize,
+    demand: Demand,
+    spread: Spread<'a>,
+    /// The offers that it may still use, by their indexes, and why it has not used each the last time. Before its first turn, all.
+    open: Option<Vec<(usize, Reasons)>>,
 }
 
 impl State {
-    /// Accepts offers for the tasks that fit, and declines the others. In each round, an offer gets one task of each app, so that an
-    /// app's tasks are spread over the agents.
-    pub(super) fn answer_offers(&mut self, offers: &[Value]) {
-        for offered in offers {
-            let agent = offered["agent_id"]["value"].as_str().unwrap_or_default();
-            if self.agents.insert(agent.to_owned()) {
-                self.new_agents_since.get_or_insert(self.now);
-            }
-        }
-        let short = self.short.iter();
-        let ready = short.filter(|(id, _)| !self.backoff.delays(id, self.now));
-        let ready = ready.filter_map(|(id, missing)| Some((self.present(id)?.clone(), *missing)));
-        let mut ready: Vec<(Shared<App>, usize)> = ready.collect();
-        let mut candidates: Vec<Candidate<'_>> = offers
+    /// Accepts offers for the tasks that fit, and declines the others. In each turn, an app gets one task on each agent, so that its
+    /// tasks are spread and no app takes everything.
+    pub(super) fn use_offers(&mut self, offers: Vec<Offer>) {
+        let mut candidates: Vec<Candidate> = offers.into_iter().map(|offer| self.candidate(offer)).collect();
+        let waiting = self
+            .short
             .iter()
-            .map(|offered| Candidate {
-                offered,
-                offer: Offer::read(offered),
-                launched: Vec::new(),
-                outcomes: BTreeMap::new(),
-            })
-            .collect();
-        let mut is_over = false;
-        while !is_over && !ready.is_empty() {
-            is_over = true;
-            for candidate in &mut candidates {
-                for (app, missing) in &mut ready {
-                    if *missing > 0
-                        && candidate.launched.len() < TASKS_PER_OFFER
-                        && self.launch(app, candidate)
-                    {
-                        *missing -= 1;
-                        is_over = false;
-                    }
-                }
-                ready.retain(|(_, missing)| *missing > 0);
+            .filter(|(id, _)| !self.backoff.delays(id, self.now));
+        let waiting = waiting.filter_map(|(id, missing)| Some((self.present(id)?.clone(), *missing)));
+        let waiting: Vec<(Shared<App>, usize)> = waiting.collect();
+        // Most apps are done after their first turn, and need not be kept.
+        let mut seekers = Vec::new();
+        for (app, missing) in &waiting {
+            let mut seeker = Seeker {
+                app,
+                missing: *missing,
+                demand: Demand::of(app),
+                spread: self.spread(app, None),
+                open: None,
+            };
+            if self.take_turn(&mut seeker, &mut candidates) {
+                seekers.push(seeker);
             }
         }
-        for candidate in &mut candidates {
-            let offer = Arc::new(candidate.offered.clone());
-            for (app, reasons) in std::mem::take(&mut candidate.outcomes) {
-                self.queue.record(&app, &offer, reasons, self.now);
-            }
+        while !seekers.is_empty() {
+            seekers.retain_mut(|seeker| self.take_turn(seeker, &mut candidates));
         }
-        let (used, unused): (Vec<_>, Vec<_>) = candidates.into_iter().partition(|it| !it.launched.is_empty());
-        for candidate in used {
-            self.effects.accepted_offers += 1;
-            self.effects.call(&json!({"type": "ACCEPT", "accept": {
-                "offer_ids": [candidate.offered["id"]],
-                "operations": [{"type": "LAUNCH", "launch": {"task_infos": candidate.launched}}],
-                "filters": {"refuse_seconds": 0},
-            }}));
+
+        let mut unused = Vec::new();
+        for Candidate { offer, launched, .. } in candidates {
+            if launched.is_empty() {
+                unused.push(offer.id.clone());
+            } else {
+                self.effects.accepted_offers += 1;
+                self.effects.calls.push(Call::launch(offer.id.clone(), launched));
+            }
         }
         if !unused.is_empty() {
-            let ids: Vec<&Value> = unused.iter().map(|candidate| &candidate.offered["id"]).collect();
-            self.effects.declined_offers += ids.len();
-            self.effects.call(&json!({"type": "DECLINE", "decline": {
-                "offer_ids": ids, "filters": {"refuse_seconds": DECLINE_DURATION},
-            }}));
+            let refuse_seconds = if self.can_launch() { DECLINE_SECONDS } else { 0 };
+            self.effects.declined_offers += unused.len();
+            self.effects
+                .calls
+                .push(Call::decline(unused, Filters { refuse_seconds }));
         }
     }
 
-    /// Launches one task of an app if it fits what is left of the offer.
-    fn launch(&mut self, app: &App, candidate: &mut Candidate<'_>) -> bool {
-        // An offer only shrinks. Only constraints may allow later what they have refused, because other tasks are placed meanwhile.
-        let is_final = |reasons: &Vec<Reason>| !matches!(reasons[..], [] | [Reason::UnfulfilledConstraint]);
-        if candidate.outcomes.get(&app.id).is_some_and(is_final) {
-            return false;
+    fn candidate(&mut self, offer: Offer) -> Candidate {
+        if self.agents.insert(offer.agent_id.value.clone()) {
+            self.new_agents_since.get_or_insert(self.now);
         }
-        let placed: Vec<&Place> = if app.constraints.is_empty() {
-            Vec::new()
+        let now = self.now.since(Timestamp::EPOCH).as_nanos().cast_signed();
+        Candidate {
+            place: place::of_offer(&offer).into(),
+            supply: Supply::of(&offer),
+            is_in_maintenance: offer.is_in_maintenance(now),
+            launched: Vec::new(),
+            offer: Arc::new(offer),
+        }
+    }
+
+    /// Where an app's tasks are for its constraints, `except` for one. Those that are being replaced do not count: otherwise an app with
+    /// a task on each agent that it may use could never be changed (`ResourceMatcher.scala`).
+    pub(super) fn spread<'a>(&self, app: &'a App, except: Option<&str>) -> Spread<'a> {
+        let mut spread = Spread::new(app);
+        if app.constraints.is_empty() {
+            return spread;
+        }
+        let replaces = self.replaces(&app.id);
+        for task in self
+            .tasks
+            .of(&app.id)
+            .filter(|task| !task.is_inactive && Some(task.id.as_str()) != except)
+        {
+            match (is_outdated(app, task), task.killed_at) {
+                (true, _) if replaces => {}
+                (false, None) => spread.add(&task.attributes),
+                _ => spread.occupy(&task.attributes),
+            }
+        }
+        spread
+    }
+
+    fn can_launch(&self) -> bool {
+        self.effects.launch_bytes < LAUNCH_BUDGET_BYTES
+    }
+
+    /// Launches one task of an app on each offer that it fits. Returns whether the app should have another turn.
+    fn take_turn(&mut self, seeker: &mut Seeker<'_>, candidates: &mut [Candidate]) -> bool {
+        let all = || {
+            (0..candidates.len())
+                .map(|index| (index, Reasons::default()))
+                .collect()
+        };
+        let is_first = seeker.open.is_none();
+        let (offers, missing) = (seeker.open.take().unwrap_or_else(all), seeker.missing);
+        let (mut open, mut closed) = (Vec::new(), Vec::new());
+        for (index, before) in offers {
+            let candidate = &mut candidates[index];
+            if seeker.missing == 0 || !self.can_launch() || candidate.launched.len() == TASKS_PER_OFFER {
+                closed.extend((!is_first).then_some((index, before)));
+                continue;
+            }
+            let reasons = mismatch(seeker, candidate);
+            if reasons.is_empty() {
+                self.launch(seeker, candidate);
+            }
+            // An offer only shrinks. Only a constraint can allow later what it does not allow now.
+            if reasons.is_empty()
+                || reasons.contains(Reason::UnfulfilledConstraint) && seeker.spread.can_relent()
+            {
+                open.push((index, reasons));
+            } else {
+                closed.push((index, reasons));
+            }
+        }
+        let goes_on = (1..missing).contains(&seeker.missing);
+        if goes_on {
+            seeker.open = Some(open);
         } else {
-            let others = self.active_tasks_of(&app.id).into_iter();
-            others.map(|task| &*task.attributes).collect()
-        };
-        let taken = candidate.offer.take(app, &placed);
-        let reasons = taken.as_ref().err().cloned().unwrap_or_default();
-        candidate.outcomes.insert(app.id.clone(), reasons);
-        let Ok(ports) = taken else {
-            return false;
-        };
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let vacant = self.vacant.get_mut(&app.id).and_then(Vec::pop);
-        let is_new = vacant.is_none();
+            closed.append(&mut open);
+        }
+        let outcomes = closed
+            .into_iter()
+            .map(|(index, reasons)| (&candidates[index].offer, reasons));
+        self.queue.record(&seeker.app.id, outcomes, self.now);
+        goes_on
+    }
+
+    fn launch(&mut self, seeker: &mut Seeker<'_>, candidate: &mut Candidate) {
+        let app = seeker.app;
+        let ports = candidate.supply.take(&seeker.demand, &mut self.random);
+        let id = self.scheduled.get_mut(&app.id).and_then(Vec::pop);
         let task = Task {
-            id: vacant.unwrap_or_else(|| Task::new_id(app, &mut self.random)),
+            id: id.unwrap_or_else(|| self.new_instance(app)),
             app: app.id.clone(),
             version: app.version.clone(),
-            slave: text(&candidate.offered["agent_id"]["value"]),
-            host: text(&candidate.offered["hostname"]),
-            attributes: candidate.offer.place.clone(),
+            slave: candidate.offer.agent_id.value.clone(),
+            host: candidate.offer.hostname.clone(),
+            attributes: candidate.place.clone(),
+            endpoints: ports::endpoints(app, &ports),
             ports,
-            ip_addresses: Vec::new(),
-            state: "TASK_STAGING".to_owned(),
             checks: app.health_checks.clone(),
+            health: vec![Health::pending(); app.health_checks.len()],
+            readiness: app.readiness_checks.first().map(|_| Box::default()),
             staged_at: self.now,
-            started_at: None,
-            killed_at: None,
-            unreachable_since: None,
-            is_inactive: false,
-            health: Vec::new(),
+            ..Task::default()
         };
-        candidate.launched.push(task_info(app, &task));
-        if is_new {
-            self.publish_instance(&task, "Scheduled");
+        let info = task_info(app, &task);
+        self.effects.launch_bytes += serde_json::to_vec(&info).map_or(0, |text| text.len());
+        candidate.launched.push(info);
+        seeker.missing -= 1;
+        seeker.spread.add(&candidate.place);
+        if seeker.spread.can_relent() {
+            self.wants_offers.insert(app.id.clone());
         }
-        self.publish_instance(&task, "Provisioned");
+        self.effects.announce(&task, Condition::Provisioned);
         self.effects.changed.insert(Key::Tasks(app.id.clone()));
         self.touched.insert(app.id.clone());
         self.tasks.insert(task);
-        if !app.constraints.is_empty() {
-            // They may now allow what they refused.
-            self.asked_for.remove(&app.id);
-        }
-        true
+    }
+}
+
+/// Why the next task of an app does not fit an offer.
+fn mismatch(seeker: &Seeker<'_>, candidate: &Candidate) -> Reasons {
+    if !seeker.spread.allows(&candidate.place) {
+        Reason::UnfulfilledConstraint.into()
+    } else if candidate.is_in_maintenance {
+        Reason::AgentMaintenance.into()
+    } else {
+        candidate.supply.lacks(&seeker.demand)
     }
 }

@@ -85,7 +85,7 @@ impl State {
             self.halted.remove(id);
             self.touched.insert(id.clone());
             // Offers that did not fit may fit now.
-            self.asked_for.remove(id);
+            self.wants_offers.insert(id.clone());
             let changed_at =
                 |app: Option<&Shared<App>>| app.map(|app| app.version_info.last_config_change_at.clone());
             if changed_at(deployment.original.apps.get(id)) != changed_at(apps.get(id)) {

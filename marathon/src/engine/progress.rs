@@ -12,7 +12,7 @@ impl State {
         match (kind, self.apps.get(app)) {
             (ActionKind::Start, _) => true,
             (ActionKind::Scale | ActionKind::Restart, Some(about)) => {
-                plan::is_settled(about, &self.active_tasks_of(app))
+                plan::is_settled(about, &self.active_tasks_of(app), !self.halted.contains(app))
             }
             _ => self.tasks_of(app).is_empty(),
         }

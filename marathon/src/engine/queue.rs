@@ -2,9 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use mesoscloud_marathon_api::time::Timestamp;
+use serde::Serialize;
 use serde_json::{Value, json};
+
+use crate::mesos::{Offer, Range};
 
 /// Of how many agents the last offer is remembered for each app. There may be thousands of both.
 const MAX_REFUSED: usize = 100;
@@ -18,6 +22,30 @@ pub enum Reason {
     InsufficientMemory,
     InsufficientDisk,
     InsufficientPorts,
+}
+
+/// A set of reasons. There is one for each waiting app and each offer, so it is small.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Reasons(u8);
+
+impl Reasons {
+    pub fn insert(&mut self, reason: Reason) {
+        self.0 |= 1 << reason as u8;
+    }
+
+    pub fn contains(self, reason: Reason) -> bool {
+        self.0 & 1 << reason as u8 != 0
+    }
+
+    pub fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+}
+
+impl From<Reason> for Reasons {
+    fn from(reason: Reason) -> Self {
+        Self(1 << reason as u8)
+    }
 }
 
 /// All reasons of the original. Those without one here never occur, because there is only the role `*`, nothing is reserved,
@@ -46,9 +74,12 @@ struct Attempt {
     unused: usize,
     last_used: Option<Timestamp>,
     last_unused: Option<Timestamp>,
+    /// The first unused offer since the last used one.
+    starved_since: Option<Timestamp>,
     summary: Summary,
-    /// The last offer of each agent, if it did not fit, for the first [`MAX_REFUSED`]. All apps for which it was looked at share it.
-    refused: BTreeMap<String, (Arc<Value>, Vec<Reason>, Timestamp)>,
+    /// The last offer of each agent, if it did not fit, for the first [`MAX_REFUSED`], in the order of their ids.
+    /// All apps for which it was looked at share it.
+    refused: Vec<(Arc<Offer>, Reasons, Timestamp)>,
 }
 
 /// The apps that wait for offers.
@@ -66,25 +97,22 @@ impl Queue {
         self.0.remove(app);
     }
 
-    /// Remembers what became of an offer: it was used if there is no reason against it.
-    pub fn record(&mut self, app: &str, offer: &Arc<Value>, reasons: Vec<Reason>, now: Timestamp) {
-        let Some(attempt) = self.0.get_mut(app) else {
-            return;
-        };
-        attempt.processed += 1;
-        add(&mut attempt.summary, &reasons);
-        let agent = offer["agent_id"]["value"].as_str().unwrap_or_default();
-        if reasons.is_empty() {
-            attempt.last_used = Some(now);
-            attempt.refused.remove(agent);
-        } else {
-            attempt.unused += 1;
-            attempt.last_unused = Some(now);
-            if attempt.refused.len() < MAX_REFUSED || attempt.refused.contains_key(agent) {
-                let refused = (Arc::clone(offer), reasons, now);
-                attempt.refused.insert(agent.to_owned(), refused);
-            }
+    /// Remembers what became of offers: one was used if there is no reason against it.
+    pub fn record<'a>(
+        &mut self,
+        app: &str,
+        outcomes: impl Iterator<Item = (&'a Arc<Offer>, Reasons)>,
+        now: Timestamp,
+    ) {
+        if let Some(attempt) = self.0.get_mut(app) {
+            outcomes.for_each(|(offer, reasons)| attempt.record(offer, reasons, now));
         }
+    }
+
+    /// How long an app has been declining offers without using one.
+    pub fn starved_for(&self, app: &str, now: Timestamp) -> Duration {
+        let since = self.0.get(app).and_then(|attempt| attempt.starved_since);
+        since.map_or(Duration::ZERO, |since| now.since(since))
     }
 
     /// What an app's entry in `/v2/queue` says of offers.
@@ -103,14 +131,40 @@ impl Attempt {
             last_used: None,
             last_unused: None,
             summary: Summary::default(),
-            refused: BTreeMap::new(),
+            starved_since: None,
+            refused: Vec::new(),
+        }
+    }
+
+    fn record(&mut self, offer: &Arc<Offer>, reasons: Reasons, now: Timestamp) {
+        self.processed += 1;
+        add(&mut self.summary, reasons);
+        let known = self
+            .refused
+            .binary_search_by(|(other, ..)| other.agent_id.value.cmp(&offer.agent_id.value));
+        if reasons.is_empty() {
+            (self.last_used, self.starved_since) = (Some(now), None);
+            if let Ok(index) = known {
+                self.refused.remove(index);
+            }
+            return;
+        }
+        self.unused += 1;
+        self.last_unused = Some(now);
+        self.starved_since.get_or_insert(now);
+        match known {
+            Ok(index) => self.refused[index] = (Arc::clone(offer), reasons, now),
+            Err(index) if self.refused.len() < MAX_REFUSED => {
+                self.refused.insert(index, (Arc::clone(offer), reasons, now))
+            }
+            Err(_) => {}
         }
     }
 
     fn to_json(&self, has_offers: bool) -> Value {
         let mut last = Summary::default();
-        for (_, reasons, _) in self.refused.values() {
-            add(&mut last, reasons);
+        for (_, reasons, _) in &self.refused {
+            add(&mut last, *reasons);
         }
         let mut summary = json!({
             "processedOffersCount": self.processed,
@@ -128,10 +182,15 @@ impl Attempt {
         }
         let mut shown = json!({"since": self.since, "processedOffersSummary": summary});
         if has_offers {
-            let offers = self.refused.values().map(|(offer, reasons, at)| {
+            let offers = self.refused.iter().map(|(offer, reasons, at)| {
+                let mut reasons = *reasons;
+                if reasons.contains(Reason::AgentMaintenance) {
+                    // The original counts maintenance as a constraint, too.
+                    reasons.insert(Reason::UnfulfilledConstraint);
+                }
                 let names = REASONS
                     .iter()
-                    .filter(|(_, reason)| reason.is_some_and(|it| reasons.contains(&it)));
+                    .filter(|(_, reason)| reason.is_some_and(|it| reasons.contains(it)));
                 let names: Vec<&str> = names.map(|(name, _)| *name).collect();
                 json!({"offer": offer_json(offer), "reason": names, "timestamp": at})
             });
@@ -141,10 +200,10 @@ impl Attempt {
     }
 }
 
-fn add(summary: &mut Summary, reasons: &[Reason]) {
+fn add(summary: &mut Summary, reasons: Reasons) {
     for ((processed, declined), (_, reason)) in summary.iter_mut().zip(REASONS) {
         *processed += 1;
-        if reason.is_some_and(|reason| reasons.contains(&reason)) {
+        if reason.is_some_and(|reason| reasons.contains(reason)) {
             *declined += 1;
             break;
         }
@@ -160,44 +219,78 @@ fn summary_json(summary: &Summary) -> Value {
 }
 
 /// An offer in the words of Marathon's API.
-fn offer_json(offer: &Value) -> Value {
-    let values = |list: &Value| -> Value {
-        let values = list.as_array().into_iter().flatten().map(|value| {
-            let mut shown = json!({"name": value["name"]});
-            for (name, place) in [
-                ("role", "/role"),
-                ("scalar", "/scalar/value"),
-                ("text", "/text/value"),
-                ("ranges", "/ranges/range"),
-                ("set", "/set/item"),
-            ] {
-                if let Some(value) = value.pointer(place) {
-                    shown[name] = value.clone();
-                }
-            }
-            shown
-        });
-        values.collect()
-    };
+fn offer_json(offer: &Offer) -> Value {
+    let resources = offer.resources.iter().map(|it| OfferValue {
+        name: &it.name,
+        role: it.role.as_deref(),
+        text: None,
+        scalar: it.scalar.map(|scalar| scalar.value),
+        ranges: it.ranges.as_ref().map(|ranges| ranges.range.as_slice()),
+        set: it.set.as_ref().map(|set| set.item.as_slice()),
+    });
+    let attributes = offer.attributes.iter().map(|it| OfferValue {
+        name: &it.name,
+        role: None,
+        text: it.text.as_ref().map(|text| text.value.as_str()),
+        scalar: it.scalar.map(|scalar| scalar.value),
+        ranges: it.ranges.as_ref().map(|ranges| ranges.range.as_slice()),
+        set: it.set.as_ref().map(|set| set.item.as_slice()),
+    });
     json!({
-        "id": offer["id"]["value"], "hostname": offer["hostname"], "agentId": offer["agent_id"]["value"],
-        "resources": values(&offer["resources"]), "attributes": values(&offer["attributes"]),
+        "id": offer.id.value, "hostname": offer.hostname, "agentId": offer.agent_id.value,
+        "resources": resources.collect::<Vec<_>>(), "attributes": attributes.collect::<Vec<_>>(),
     })
+}
+
+/// A resource or an attribute in the words of Marathon's API.
+#[derive(Serialize)]
+struct OfferValue<'a> {
+    name: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    text: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    scalar: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ranges: Option<&'a [Range]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    set: Option<&'a [String]>,
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    impl FromIterator<Reason> for Reasons {
+        fn from_iter<T: IntoIterator<Item = Reason>>(reasons: T) -> Self {
+            let mut all = Self::default();
+            reasons.into_iter().for_each(|reason| all.insert(reason));
+            all
+        }
+    }
+
+    fn record(queue: &mut Queue, agent: &str, reasons: &[Reason]) {
+        let offer = json!({"id": {"value": "O"}, "agent_id": {"value": agent}, "hostname": "h"});
+        let offer = Arc::new(serde_json::from_value(offer).unwrap());
+        queue.record(
+            "/a",
+            [(&offer, reasons.iter().copied().collect())].into_iter(),
+            Timestamp::EPOCH,
+        );
+    }
+
     #[test]
     fn the_queue_tells_how_far_offers_came() {
-        let offer = |agent: &str| Arc::new(json!({"agent_id": {"value": agent}}));
         let (mut queue, now) = (Queue::default(), Timestamp::EPOCH);
         queue.begin("/a", now);
-        let reasons = vec![Reason::InsufficientCpus, Reason::InsufficientMemory];
-        queue.record("/a", &offer("S0"), reasons, now);
-        queue.record("/a", &offer("S1"), vec![Reason::InsufficientMemory], now);
-        queue.record("/a", &offer("S0"), Vec::new(), now);
+        record(
+            &mut queue,
+            "S0",
+            &[Reason::InsufficientCpus, Reason::InsufficientMemory],
+        );
+        record(&mut queue, "S1", &[Reason::InsufficientMemory]);
+        record(&mut queue, "S0", &[]);
         let shown = queue.to_json("/a", true);
         for (summary, reason, processed, declined) in [
             ("rejectSummaryLaunchAttempt", 4, 3, 1),
@@ -226,8 +319,7 @@ mod tests {
         let (mut queue, now) = (Queue::default(), Timestamp::EPOCH);
         queue.begin("/a", now);
         for agent in 0..1000 {
-            let offer = Arc::new(json!({"agent_id": {"value": agent.to_string()}}));
-            queue.record("/a", &offer, vec![Reason::InsufficientCpus], now);
+            record(&mut queue, &agent.to_string(), &[Reason::InsufficientCpus]);
         }
         let shown = queue.to_json("/a", true);
         assert_eq!(shown["processedOffersSummary"]["unusedOffersCount"], 1000);

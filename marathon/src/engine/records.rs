@@ -8,12 +8,11 @@ use mesoscloud_marathon_api::definition::HealthCheck;
 use mesoscloud_marathon_api::shared::Shared;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::deployment::Deployment;
 use super::effects::Key;
 use super::state::State;
-use super::task::Task;
+use super::task::{Task, TaskFailure};
 use super::tree::Group;
 
 const FORMAT: u8 = 1;
@@ -44,7 +43,7 @@ struct TasksRecord<T> {
     #[serde(default)]
     checks: BTreeMap<String, Shared<Vec<HealthCheck>>>,
     tasks: Vec<T>,
-    failure: Option<Value>,
+    failure: Option<TaskFailure>,
 }
 
 impl Key {

@@ -4,18 +4,25 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::probe::Outcome;
 use super::{Rules, State};
+use crate::mesos::TaskState;
 
 /// A Marathon that is registered and has these apps.
 fn marathon(apps: &Value) -> State {
     let mut state = State::new(Rules {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
+        announces_killing: true,
     });
     let id = json!({"framework_id": {"value": "F"}});
-    state.handle_event(&json!({"type": "SUBSCRIBED", "subscribed": id}));
+    handle(&mut state, json!({"type": "SUBSCRIBED", "subscribed": id}));
     put(&mut state, apps);
     state
+}
+
+fn handle(state: &mut State, event: Value) {
+    state.handle_event(serde_json::from_value(event).unwrap());
 }
 
 fn put(state: &mut State, apps: &Value) {
@@ -28,7 +35,7 @@ fn put(state: &mut State, apps: &Value) {
 fn calls(state: &mut State, kind: &str) -> Vec<Value> {
     state.settle();
     let calls = state.take_effects().calls;
-    let calls = calls.iter().map(|call| serde_json::from_str(call).unwrap());
+    let calls = calls.iter().map(|call| json!(call));
     calls.filter(|call: &Value| call["type"] == kind).collect()
 }
 
@@ -46,10 +53,13 @@ fn count_calls(state: &mut State, seconds: usize, kind: &str) -> usize {
 fn offer(state: &mut State) -> Vec<Value> {
     let amount = |name: &str, value: u32| json!({"name": name, "scalar": {"value": value}});
     let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31099}]}});
-    state.handle_event(&json!({"type": "OFFERS", "offers": {"offers": [{
-        "id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "h",
-        "resources": [amount("cpus", 1), amount("mem", 1000), ports],
-    }]}}));
+    handle(
+        state,
+        json!({"type": "OFFERS", "offers": {"offers": [{
+            "id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "h",
+            "resources": [amount("cpus", 1), amount("mem", 1000), ports],
+        }]}}),
+    );
     let accepted = calls(state, "ACCEPT");
     let launched = accepted
         .iter()
@@ -59,7 +69,7 @@ fn offer(state: &mut State) -> Vec<Value> {
 
 fn update(state: &mut State, task: &Value, kind: &str) {
     let status = json!({"task_id": task["task_id"], "agent_id": {"value": "S"}, "state": kind});
-    state.handle_event(&json!({"type": "UPDATE", "update": {"status": status}}));
+    handle(state, json!({"type": "UPDATE", "update": {"status": status}}));
     state.settle();
 }
 
@@ -94,16 +104,15 @@ fn a_task_that_does_not_answer_is_checked_once_at_a_time() {
     let mut due = |seconds: usize| {
         let due = (0..seconds).flat_map(|_| {
             state.now = state.now + Duration::from_secs(1);
-            state.due_checks()
+            state.due_probes()
         });
         let due: Vec<_> = due.collect();
-        for (task, index) in &due {
-            state.record_health(&task.id, *index, Ok(()));
+        for probe in &due {
+            state.record_probe(probe, Outcome::Connected);
         }
         due.len()
     };
-    // The first is made after a whole interval.
-    assert_eq!([due(1), due(10), due(10)], [0, 1, 1]);
+    assert_eq!([due(10), due(10)], [1, 1]);
 }
 
 #[test]
@@ -135,8 +144,8 @@ fn an_app_that_waits_for_its_turn_is_kept_running_as_it_was() {
 }
 
 /// The states of an app's tasks.
-fn states(state: &State) -> Vec<&str> {
-    state.tasks.of("/a").map(|task| task.state.as_str()).collect()
+fn states(state: &State) -> Vec<TaskState> {
+    state.tasks.of("/a").map(|task| task.state).collect()
 }
 
 #[test]
@@ -150,7 +159,7 @@ fn the_tasks_of_an_unreachable_agent_are_replaced_and_forgotten_as_their_app_say
         (after(30, 30), 30, Some(30)),
         (json!("disabled"), 100, None),
     ] {
-        let app = json!([{"id": "a", "cmd": "x", "cpus": 0.1, "backoffSeconds": 0, "unreachableStrategy": strategy}]);
+        let app = json!([{"id": "a", "cmd": "x", "cpus": 0.1, "unreachableStrategy": strategy}]);
         let mut state = marathon(&app);
         let old = offer(&mut state).remove(0);
         update(&mut state, &old, "TASK_RUNNING");
@@ -159,7 +168,7 @@ fn the_tasks_of_an_unreachable_agent_are_replaced_and_forgotten_as_their_app_say
             "unreachable_time": {"nanoseconds": 1},
         });
         state.now = state.now + Duration::from_secs(100);
-        state.handle_event(&json!({"type": "UPDATE", "update": {"status": lost}}));
+        handle(&mut state, json!({"type": "UPDATE", "update": {"status": lost}}));
         let (mut launched, mut is_known) = (None, Vec::new());
         for second in 0..100 {
             if let Some(task) = offer(&mut state).pop() {
@@ -170,7 +179,7 @@ fn the_tasks_of_an_unreachable_agent_are_replaced_and_forgotten_as_their_app_say
                 );
                 update(&mut state, &task, "TASK_RUNNING");
             }
-            if states(&state).contains(&"TASK_UNREACHABLE") {
+            if states(&state).contains(&TaskState::Unreachable) {
                 is_known.push(second);
             }
             state.now = state.now + Duration::from_secs(1);
@@ -195,7 +204,7 @@ fn a_task_that_comes_back_keeps_running_instead_of_the_one_in_its_place() {
     let lost = json!({
         "task_id": old["task_id"], "agent_id": {"value": "S"}, "state": "TASK_LOST", "unreachable_time": {"nanoseconds": 1},
     });
-    state.handle_event(&json!({"type": "UPDATE", "update": {"status": lost}}));
+    handle(&mut state, json!({"type": "UPDATE", "update": {"status": lost}}));
     let new = offer(&mut state).remove(0);
     update(&mut state, &new, "TASK_RUNNING");
     assert_eq!(calls(&mut state, "KILL"), Vec::<Value>::new());
@@ -215,13 +224,12 @@ fn a_task_that_its_agent_refuses_has_failed_but_one_that_the_master_refuses_has_
             "task_id": task["task_id"], "agent_id": {"value": "S"}, "state": "TASK_LOST", "source": source,
             "message": "No such user '?'",
         });
-        state.handle_event(&json!({"type": "UPDATE", "update": {"status": status}}));
-        let failure = state.failures.get("/a").map(|failure| &failure["message"]);
-        assert_eq!(
-            failure,
-            has_failed.then_some(&json!("No such user '?'")),
-            "{source}"
+        handle(
+            &mut state,
+            json!({"type": "UPDATE", "update": {"status": status}}),
         );
+        let failure = state.failures.get("/a").map(|failure| failure.message.as_str());
+        assert_eq!(failure, has_failed.then_some("No such user '?'"), "{source}");
         assert_eq!(
             offer(&mut state).is_empty(),
             has_failed,

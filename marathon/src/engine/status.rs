@@ -1,173 +1,188 @@
 //! What Mesos reports of tasks.
 
 use mesoscloud_marathon_api::definition::Absence;
-use serde_json::{Value, json};
 
+use super::announce::Condition;
 use super::effects::Key;
+use super::health::Health;
+use super::plan::is_outdated;
 use super::state::State;
-use super::task::Task;
+use super::task::{IpAddress, Task, TaskFailure};
+use crate::mesos::{Call, Source, TaskRef, TaskState, TaskStatus};
 
-/// The states in which a task has ended. Any other one, also one that is not known here, leaves it as it is.
-const ENDED: [&str; 9] = [
-    "TASK_FINISHED",
-    "TASK_FAILED",
-    "TASK_KILLED",
-    "TASK_ERROR",
-    "TASK_LOST",
-    "TASK_DROPPED",
-    "TASK_GONE",
-    "TASK_GONE_BY_OPERATOR",
-    "TASK_UNKNOWN",
-];
+/// How much is kept of a status' message. It is stored as the app's last failure.
+const MAX_MESSAGE_BYTES: usize = 16 << 10;
 
 impl State {
     /// Handles a task's status, which Mesos sends when it changes, or when it was asked for.
-    pub(super) fn update_task(&mut self, status: &Value) {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let (id, kind) = (text(&status["task_id"]["value"]), text(&status["state"]));
-        let message = text(&status["message"]);
-        let has_ended = ENDED.contains(&kind.as_str());
-        // Mesos only says since when if the agent may come back.
-        let is_unreachable = kind == "TASK_LOST" && status["unreachable_time"].is_object();
-        if kind == "TASK_LOST" {
+    pub(super) fn update_task(&mut self, mut status: TaskStatus) {
+        status
+            .message
+            .truncate(status.message.floor_char_boundary(MAX_MESSAGE_BYTES));
+        // A framework that is not partition-aware can only tell by the time whether the agent may come back.
+        let state = match status.state {
+            TaskState::Lost if status.unreachable_time.is_some() => TaskState::Unreachable,
+            state => state,
+        };
+        if let (TaskState::Lost | TaskState::Unreachable, Some(agent)) = (state, &status.agent_id) {
             // The task may still run there when the agent comes back.
-            self.agents.remove(&text(&status["agent_id"]["value"]));
+            self.agents.remove(&agent.value);
         }
-        if let Some(mut task) = self.tasks.get(&id).cloned() {
-            let app = task.app.clone();
-            let since = task.unreachable_since;
-            task.unreachable_since = is_unreachable.then(|| since.unwrap_or(self.now));
-            if task.unreachable_since != since {
-                self.effects.changed.insert(Key::Tasks(app.clone()));
-            }
-            let absence = self.absence(&task);
-            task.is_inactive = absence == Some(Absence::Replaced);
-            let (kind, has_ended) = match absence {
-                Some(Absence::Awaited | Absence::Replaced) => ("TASK_UNREACHABLE".to_owned(), false),
-                Some(Absence::Expunged) | None => (kind, has_ended),
-            };
-            let is_news = kind != task.state;
-            task.state.clone_from(&kind);
-            let addresses = ip_addresses(status);
-            if !addresses.is_empty() {
-                task.ip_addresses = addresses;
-            }
-            if has_ended {
-                self.tasks.remove(&id);
-                self.effects.changed.insert(Key::Tasks(app.clone()));
-                // A launch that the master refused says nothing about the app. What an agent refuses would fail there again.
-                let was_refused = task.started_at.is_none() && status["source"] == "SOURCE_MASTER";
-                if kind != "TASK_LOST" || !was_refused {
-                    self.record_end(&task, &kind, &message);
-                }
-                // Constraints may allow what they refused.
-                self.asked_for.remove(&app);
-            } else if is_news {
-                if kind == "TASK_RUNNING" && task.started_at.is_none() {
-                    task.started_at = Some(self.now);
-                    self.effects.changed.insert(Key::Tasks(app.clone()));
-                }
-                self.tasks.insert(task.clone());
-            }
-            if is_news {
-                self.publish_status(&task, &kind, &message);
-                if task.is_inactive {
-                    self.publish_instance(&task, "UnreachableInactive");
-                }
-            }
-            // Mesos makes the COMMAND checks itself.
-            if let Some(is_healthy) = status["healthy"].as_bool().filter(|_| !has_ended) {
-                for (index, check) in task.checks.iter().enumerate() {
-                    if !check.is_made_by_marathon() {
-                        let result = if is_healthy { Ok(()) } else { Err(message.clone()) };
-                        self.record_health(&id, index, result);
-                    }
-                }
-            }
-            self.touched.insert(app);
-        } else if !has_ended && kind != "TASK_KILLING" && kind != "TASK_UNREACHABLE" {
+        let reference = || TaskRef {
+            task_id: status.task_id.clone(),
+            agent_id: status.agent_id.clone(),
+        };
+        match (self.tasks.get(&status.task_id.value).cloned(), state) {
+            (_, TaskState::Unrecognized) => {}
+            (Some(task), TaskState::Unreachable) => self.lose_task(task, &status),
+            (Some(task), state) if state.is_terminal() => self.end_task(task, &status),
+            (Some(task), _) => self.advance_task(task, &status),
             // Its launch was never stored, or Mesos has said before that it was lost.
-            tracing::warn!("killing the unknown task {id}");
-            let call = json!({"type": "KILL", "kill": {"task_id": status["task_id"], "agent_id": status["agent_id"]}});
-            self.effects.call(&call);
+            (None, TaskState::Staging | TaskState::Starting | TaskState::Running) => {
+                tracing::warn!("killing the unknown task {}", status.task_id.value);
+                self.effects.calls.push(Call::Kill { kill: reference() });
+            }
+            (None, _) => {}
         }
-        // It is sent again until it is acknowledged.
-        if status["uuid"].is_string() {
-            self.effects.call(&json!({"type": "ACKNOWLEDGE", "acknowledge": {
-                "task_id": status["task_id"], "agent_id": status["agent_id"], "uuid": status["uuid"],
-            }}));
+        if let Some(uuid) = &status.uuid {
+            self.effects
+                .calls
+                .push(Call::acknowledge(reference(), uuid.clone()));
         }
     }
 
-    /// Publishes a change of a task. `kind` is Mesos' word for its new state.
-    fn publish_status(&mut self, task: &Task, kind: &str, message: &str) {
-        self.effects.publish(
-            "status_update_event",
-            json!({
-                "slaveId": task.slave, "taskId": task.id, "taskStatus": kind, "message": message, "appId": task.app,
-                "host": task.host, "ipAddresses": task.ip_addresses, "ports": task.ports, "version": task.version,
-            }),
-        );
-        let condition = kind.strip_prefix("TASK_").unwrap_or(kind).to_lowercase();
-        let first = condition.get(..1).unwrap_or_default().to_uppercase();
-        let condition = format!("{first}{}", condition.get(1..).unwrap_or_default());
-        self.publish_instance(task, &condition);
+    /// Handles the status of a task that has not ended, on an agent that is reachable.
+    fn advance_task(&mut self, mut task: Task, status: &TaskStatus) {
+        let before = (task.started_at, task.unreachable_since, task.ip_addresses.clone());
+        let was_replaced = std::mem::take(&mut task.is_inactive);
+        // Statuses can arrive twice, and a response to a reconciliation can overtake them.
+        let is_stale = task.is_running() && matches!(status.state, TaskState::Staging | TaskState::Starting);
+        let is_news = status.state != task.state && !is_stale;
+        if is_news {
+            task.state = status.state;
+        }
+        task.unreachable_since = None;
+        if status.state == TaskState::Running {
+            task.started_at.get_or_insert(self.now);
+        }
+        note_addresses(&mut task, status);
+        if before != (task.started_at, task.unreachable_since, task.ip_addresses.clone()) {
+            self.effects.changed.insert(Key::Tasks(task.app.clone()));
+        }
+        let is_repeated = status.source == Some(Source::Master);
+        if is_news || status.healthy.is_some() && !is_repeated {
+            self.effects.announce_status(&task, task.state, &status.message);
+        }
+        if is_news {
+            self.effects.announce(&task, task.state.into());
+        }
+        let id = &status.task_id.value;
+        self.touched.insert(task.app.clone());
+        self.tasks.insert(task);
+        if status.state == TaskState::Running {
+            let result = status
+                .healthy
+                .map(|is_healthy| is_healthy.then_some(()).ok_or(status.message.as_str()));
+            self.record_reported_health(id, result, is_repeated);
+        }
+        if was_replaced {
+            self.readmit(id);
+        }
     }
 
-    /// Publishes the condition of an instance. While it is scheduled, nobody knows where it will run.
-    pub(super) fn publish_instance(&mut self, task: &Task, condition: &str) {
-        let is_placed = condition != "Scheduled";
-        self.effects.publish(
-            "instance_changed_event",
-            json!({
-                "instanceId": task.instance_id(), "condition": condition, "runSpecId": task.app,
-                "agentId": is_placed.then_some(&task.slave), "host": is_placed.then_some(&task.host),
-                "runSpecVersion": task.version,
-            }),
-        );
+    /// Handles the status of a task whose agent is unreachable. That is not the app's failure, and delays no launch.
+    fn lose_task(&mut self, mut task: Task, status: &TaskStatus) {
+        if task.unreachable_since.is_some() {
+            return;
+        }
+        (task.state, task.unreachable_since) = (TaskState::Unreachable, Some(self.now));
+        task.health.iter_mut().for_each(Health::forget_failures);
+        self.effects
+            .announce_status(&task, TaskState::Unreachable, &status.message);
+        let absence = self.absence(&task).unwrap_or(Absence::Awaited);
+        if absence == Absence::Awaited {
+            self.effects.announce(&task, Condition::Unreachable);
+        }
+        self.apply_absence(task, absence);
     }
 
-    /// Delays the next launch if a task has ended by itself, and keeps a failure to show it with the app.
-    fn record_end(&mut self, task: &Task, kind: &str, message: &str) {
-        let Some(app) = self.apps.get(&task.app) else {
+    /// Forgets a task that has ended. If it has ended by itself, the next launch is delayed, and a failure is kept to show it with the app.
+    fn end_task(&mut self, mut task: Task, status: &TaskStatus) {
+        self.tasks.remove(&task.id);
+        note_addresses(&mut task, status);
+        self.effects.announce_status(&task, status.state, &status.message);
+        self.effects.announce(&task, status.state.into());
+        self.effects.changed.insert(Key::Tasks(task.app.clone()));
+        self.touched.insert(task.app.clone());
+        // Constraints may allow what they did not before.
+        self.wants_offers.insert(task.app.clone());
+        let Some(app) = self
+            .present(&task.app)
+            .filter(|_| self.apps.contains_key(&task.app))
+            .cloned()
+        else {
             return;
         };
-        if kind != "TASK_KILLED" {
-            self.backoff.increase(app, self.now);
+        // Then an offer or an agent is gone, which says nothing about the app. What an agent rejects would fail there again.
+        let is_lost = status.source == Some(Source::Master)
+            && !matches!(
+                status.state,
+                TaskState::Error | TaskState::Failed | TaskState::Finished | TaskState::Killed
+            );
+        if is_lost && task.started_at.is_none() {
+            return;
         }
-        // Another task of the same instance follows, unless there are enough instances.
-        let count = self.active_tasks_of(&app.id).len();
-        let vacant = self.vacant.entry(app.id.clone()).or_default();
-        let count = count + vacant.len();
-        if i32::try_from(count).is_ok_and(|count| count < app.instances) {
-            vacant.extend(task.next_id());
+        let was_killed = status.state == TaskState::Killed || task.killed_at.is_some();
+        // The failures of an old version must not delay the one that replaces it.
+        if !is_outdated(&app, &task) || !self.replaces(&app.id) {
+            if !is_lost && !was_killed {
+                self.backoff.increase(&app, self.now);
+            }
+            if !task.is_inactive {
+                self.scheduled
+                    .entry(app.id.clone())
+                    .or_default()
+                    .extend(task.next_id());
+            }
         }
-        if !matches!(kind, "TASK_KILLED" | "TASK_FINISHED") {
-            self.record_failure(task, kind, message);
+        match status.state {
+            TaskState::Killed if status.healthy == Some(false) && task.killed_at.is_none() => {
+                let message = format!(
+                    "Task was killed since health check failed. Reason: {}",
+                    status.message
+                );
+                self.record_failure(&task, status.state, &message);
+            }
+            TaskState::Killed | TaskState::Finished => {}
+            state => self.record_failure(&task, state, &status.message),
         }
     }
 
     /// Keeps how a task failed, to show it with the app.
-    pub(super) fn record_failure(&mut self, task: &Task, kind: &str, message: &str) {
-        let failure = json!({
-            "appId": task.app, "host": task.host, "message": message, "state": kind, "taskId": task.id,
-            "timestamp": self.now, "version": task.version, "slaveId": task.slave,
-        });
+    pub(super) fn record_failure(&mut self, task: &Task, state: TaskState, message: &str) {
+        let failure = TaskFailure {
+            app_id: task.app.clone(),
+            task_id: task.id.clone(),
+            slave_id: task.slave.clone(),
+            host: task.host.clone(),
+            version: task.version.clone(),
+            state,
+            message: message.to_owned(),
+            timestamp: self.now,
+        };
         self.failures.insert(task.app.clone(), failure);
         self.effects.changed.insert(Key::Tasks(task.app.clone()));
     }
 }
 
-/// The addresses of a task's container, as Marathon's API shows them.
-fn ip_addresses(status: &Value) -> Vec<Value> {
-    let networks = status["container_status"]["network_infos"].as_array();
-    let networks = networks.into_iter().flatten();
-    let addresses = networks.filter_map(|network| network["ip_addresses"].as_array());
-    addresses
-        .flatten()
-        .map(|address| {
-            let protocol = address["protocol"].as_str().unwrap_or("IPv4");
-            json!({"ipAddress": address["ip_address"], "protocol": protocol})
-        })
-        .collect()
+/// Not every status repeats the container's addresses.
+fn note_addresses(task: &mut Task, status: &TaskStatus) {
+    let addresses = status.ip_addresses().map(|(address, protocol)| IpAddress {
+        ip_address: Some(address.to_owned()),
+        protocol: protocol.to_owned(),
+    });
+    let addresses: Vec<IpAddress> = addresses.collect();
+    if !addresses.is_empty() {
+        task.ip_addresses = addresses;
+    }
 }

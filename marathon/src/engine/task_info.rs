@@ -1,297 +1,241 @@
 //! What Marathon tells Mesos of a task.
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
-
-use mesoscloud_marathon_api::app::{App, Port};
+use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::{
-    CheckProtocol, Container, ContainerKind, HealthCheck, IpProtocol, Labels, NetworkMode,
+    CheckProtocol, Container, ContainerKind, HealthCheck, IpProtocol, NetworkMode,
 };
-use regex::Regex;
-use serde_json::{Value, json};
 
+use super::environment::environment;
+use super::ports::{self, Assigned};
 use super::task::Task;
+use crate::mesos::{
+    CheckTarget, CheckedPort, CommandInfo, ContainerInfo, DiscoveryInfo, DiscoveryPort, DiscoveryPorts,
+    DockerInfo, DockerNetwork, Empty, Environment, HealthCheckInfo, HttpTarget, Image, ImageName, KeyValue,
+    KillPolicy, Labels, MesosInfo, Nanoseconds, NetworkInfo, PortMappingInfo, ShellCommand, TaskInfo,
+    TaskResource, Uri, Variable, Visibility, VolumeInfo,
+};
 
-/// Labels become variables only if name and value are shorter than this.
-const MAX_LABEL_LENGTH: usize = 512;
 /// The name of the CNI network for `container/bridge` (`mesos_bridge_name`).
 const BRIDGE: &str = "mesos-bridge";
-/// What becomes one `_` in a variable's name.
-static SPECIAL: LazyLock<Regex> = LazyLock::new(|| Regex::new("[^A-Za-z0-9_]+").expect("a pattern"));
-
-/// A declared port with the numbers that it has for one task.
-struct Assigned<'a> {
-    port: Port<'a>,
-    /// On the agent's host, if it is reachable there.
-    host: Option<u16>,
-    /// Where the task listens.
-    own: u16,
-}
-
-impl Assigned<'_> {
-    fn protocols(&self) -> impl Iterator<Item = &'static str> + use<> {
-        self.port.protocol.names().iter().copied()
-    }
-}
-
-/// The ports of a task. A container port 0 is the same as on the host; without one, it is a port that no other has.
-fn assign_ports<'a>(app: &'a App, task: &Task) -> Vec<Assigned<'a>> {
-    let (ports, mut given) = (app.ports(), task.ports.iter().copied());
-    let is_taken = |number: u16| ports.iter().any(|port| port.container == Some(number));
-    let mut free = (10_000..).filter(|number| !is_taken(*number));
-    let assigned = ports.iter().map(|port| {
-        let host = port.host.and_then(|_| given.next());
-        let own = port.container.filter(|number| *number != 0).or(host);
-        Assigned {
-            port: *port,
-            host,
-            own: own.or_else(|| free.next()).unwrap_or_default(),
-        }
-    });
-    assigned.collect()
-}
 
 /// The `TaskInfo` of `task`, which belongs to `app`.
-pub fn task_info(app: &App, task: &Task) -> Value {
+pub fn task_info(app: &App, task: &Task) -> TaskInfo {
     // `/shop/web` becomes `web.shop`.
     let name: Vec<&str> = app.id.trim_start_matches('/').rsplit('/').collect();
-    let (name, ports) = (name.join("."), assign_ports(app, task));
+    let (name, ports) = (name.join("."), ports::assign(app, &task.ports));
+    // Mesos makes only one check per task.
     let check = app
         .health_checks
         .iter()
         .find(|check| !check.is_made_by_marathon());
-    let mut info = json!({
-        "name": name,
-        "labels": labels(&app.labels),
-        "discovery": {"visibility": "FRAMEWORK", "name": name, "ports": {"ports": discovery(app, &ports)}},
-        "task_id": {"value": task.id},
-        "agent_id": {"value": task.slave},
-        "resources": resources(app, &task.ports),
-        "command": command(app, task, &ports),
-        "container": app.container.as_ref().map(|it| container(app, it, task, &ports)),
-        // Mesos makes only one check per task.
-        "health_check": check.map(|check| health_check(check, &ports)),
+    let amounts = [("cpus", app.cpus), ("mem", app.mem), ("disk", app.disk)].into_iter();
+    let amounts = amounts.filter_map(|(name, amount)| TaskResource::scalar(name, amount));
+    let kill_policy = app.task_kill_grace_period_seconds.map(|seconds| {
+        let nanoseconds = seconds
+            .saturating_mul(1_000_000_000)
+            .try_into()
+            .unwrap_or(i64::MAX);
+        KillPolicy {
+            grace_period: Nanoseconds { nanoseconds },
+        }
     });
-    if let Some(seconds) = app.task_kill_grace_period_seconds {
-        info["kill_policy"] = json!({"grace_period": {"nanoseconds": seconds * 1_000_000_000}});
+    // Only a container can have a terminal.
+    let terminal = (app.tty == Some(true)).then(|| Container {
+        kind: ContainerKind::Mesos,
+        ..Container::default()
+    });
+    TaskInfo {
+        task_id: (&task.id).into(),
+        agent_id: (&task.slave).into(),
+        resources: amounts.chain(TaskResource::ports(&task.ports)).collect(),
+        limits: std::collections::BTreeMap::new(),
+        command: command(app, task, &ports),
+        container: app
+            .container
+            .as_ref()
+            .or(terminal.as_ref())
+            .map(|it| container(app, it, task, &ports)),
+        health_check: check.map(|check| health_check(check, &ports)),
+        kill_policy,
+        labels: (&app.labels).into(),
+        discovery: DiscoveryInfo {
+            visibility: Visibility::Framework,
+            name: name.clone(),
+            ports: discovery(app, &ports),
+        },
+        name,
     }
-    info
 }
 
-fn labels(labels: &Labels) -> Value {
-    let labels = labels
-        .iter()
-        .map(|(key, value)| json!({"key": key, "value": value}));
-    json!({"labels": labels.collect::<Vec<_>>()})
-}
-
-/// The ports for service discovery. Those of a container's own network tell by labels whose ports they are.
-fn discovery(app: &App, ports: &[Assigned<'_>]) -> Vec<Value> {
+/// The ports for service discovery. Those of a container's own network say by labels whose ports they are.
+fn discovery(app: &App, ports: &[Assigned<'_>]) -> DiscoveryPorts {
     let mut shown = Vec::new();
     for port in ports {
-        let mut marked = port.port.labels.clone();
+        let mut labels = port.port.labels.clone();
         if port.port.container.is_some() {
             let scope = if port.host.is_some() { "host" } else { "container" };
-            marked.insert("network-scope".to_owned(), scope.to_owned());
+            labels.insert("network-scope".to_owned(), scope.to_owned());
             let network = app.networks.iter().find_map(|network| network.name.clone());
             if let (None, Some(network)) = (port.host, network) {
-                marked.insert("network-name".to_owned(), network);
+                labels.insert("network-name".to_owned(), network);
             }
         }
-        for protocol in port.protocols() {
-            shown.push(json!({
-                "number": port.host.unwrap_or(port.own), "protocol": protocol, "name": port.port.name,
-                "labels": labels(&marked),
-            }));
-        }
+        shown.extend(port.port.protocol.names().iter().map(|protocol| DiscoveryPort {
+            number: port.host.unwrap_or(port.own),
+            protocol,
+            name: port.port.name.map(str::to_owned),
+            labels: Labels::unless_empty(&labels),
+        }));
     }
-    shown
+    DiscoveryPorts { ports: shown }
 }
 
-fn resources(app: &App, ports: &[u16]) -> Vec<Value> {
-    let amounts = [("cpus", app.cpus), ("mem", app.mem), ("disk", app.disk)].into_iter();
-    let amounts = amounts.filter(|(_, amount)| *amount > 0.0);
-    let mut resources: Vec<Value> = amounts
-        .map(|(name, amount)| json!({"name": name, "type": "SCALAR", "scalar": {"value": amount}}))
-        .collect();
-    if !ports.is_empty() {
-        let ranges = ports.iter().map(|port| json!({"begin": port, "end": port}));
-        let ranges: Vec<Value> = ranges.collect();
-        resources.push(json!({"name": "ports", "type": "RANGES", "ranges": {"range": ranges}}));
-    }
-    resources
-}
-
-fn command(app: &App, task: &Task, ports: &[Assigned<'_>]) -> Value {
+fn command(app: &App, task: &Task, ports: &[Assigned<'_>]) -> CommandInfo {
     let variables = environment(app, task, ports).into_iter();
-    let variables = variables.map(|(name, value)| json!({"name": name, "value": value}));
-    let files = app.fetch.iter().map(|file| {
-        json!({
-            "value": file.uri, "extract": file.extract, "executable": file.executable, "cache": file.cache,
-            "output_file": file.dest_path,
-        })
+    let variables = variables.map(|(name, value)| Variable { name, value }).collect();
+    let files = app.fetch.iter().map(|file| Uri {
+        value: file.uri.clone(),
+        extract: file.extract,
+        executable: file.executable,
+        cache: file.cache,
+        output_file: file.dest_path.clone(),
     });
     // Without a container, Mesos wants to know the program besides.
     let program = app.args.first().filter(|_| app.container.is_none());
-    json!({
-        "environment": {"variables": variables.collect::<Vec<_>>()},
-        "uris": files.collect::<Vec<_>>(),
-        "user": app.user,
-        "shell": app.cmd.is_some(),
-        "value": app.cmd.as_ref().or(program),
-        "arguments": app.args,
-    })
+    CommandInfo {
+        shell: app.cmd.is_some(),
+        value: app.cmd.as_ref().or(program).cloned(),
+        arguments: app.args.clone(),
+        user: app.user.clone(),
+        environment: Environment { variables },
+        uris: files.collect(),
+    }
 }
 
 /// A check that the task's executor makes in the task's own network.
-fn health_check(check: &HealthCheck, ports: &[Assigned<'_>]) -> Value {
-    let port = check.port.unwrap_or_else(|| {
-        let port = ports.get(check.port_index.unwrap_or(0));
-        port.map_or(0, |port| port.own)
-    });
-    let mut shown = json!({
-        "delay_seconds": check.delay_seconds,
-        "interval_seconds": check.interval_seconds,
-        "timeout_seconds": check.timeout_seconds,
-        "grace_period_seconds": check.grace_period_seconds,
-        "consecutive_failures": check.max_consecutive_failures,
-    });
-    let (kind, field, target) = match check.protocol {
-        CheckProtocol::Command => ("COMMAND", "command", json!(check.command)),
-        CheckProtocol::MesosTcp => ("TCP", "tcp", json!({"port": port})),
+fn health_check(check: &HealthCheck, ports: &[Assigned<'_>]) -> HealthCheckInfo {
+    let declared = ports.get(check.port_index.unwrap_or(0)).map(|port| port.own);
+    let port = CheckedPort {
+        port: check.port.or(declared).unwrap_or(0),
+        protocol: Some(check.ip_protocol).filter(|protocol| *protocol == IpProtocol::V6),
+    };
+    let target = match check.protocol {
+        CheckProtocol::Command => {
+            let value = check.command.as_ref().map(|command| command.value.clone());
+            CheckTarget::Command {
+                command: ShellCommand {
+                    value: value.unwrap_or_default(),
+                },
+            }
+        }
+        CheckProtocol::MesosTcp => CheckTarget::Tcp { tcp: port },
         protocol => {
             let scheme = if protocol == CheckProtocol::MesosHttps {
                 "https"
             } else {
                 "http"
             };
-            let path = check.path.as_deref().unwrap_or("/");
-            (
-                "HTTP",
-                "http",
-                json!({"scheme": scheme, "port": port, "path": path}),
-            )
+            // Mesos rejects a task whose path has no leading slash.
+            let path = check.path.as_deref().unwrap_or_default();
+            let path = format!("/{}", path.strip_prefix('/').unwrap_or(path));
+            CheckTarget::Http {
+                http: HttpTarget { scheme, path, port },
+            }
         }
     };
-    shown["type"] = json!(kind);
-    shown[field] = target;
-    if kind != "COMMAND" && check.ip_protocol == IpProtocol::V6 {
-        shown[field]["protocol"] = json!("IPv6");
+    HealthCheckInfo {
+        delay_seconds: check.delay_seconds,
+        interval_seconds: check.interval_seconds,
+        timeout_seconds: check.timeout_seconds,
+        grace_period_seconds: check.grace_period_seconds,
+        // For Marathon, 0 means that the task is never killed. An executor would kill it at its first failure.
+        consecutive_failures: match check.max_consecutive_failures {
+            0 => i32::MAX.unsigned_abs(),
+            maximum => maximum,
+        },
+        target,
     }
-    shown
 }
 
 /// The app's container in the words of Mesos.
-fn container(app: &App, container: &Container, task: &Task, ports: &[Assigned<'_>]) -> Value {
-    let mappings = ports.iter().flat_map(|port| {
-        let mapping = move |protocol: &str| {
-            Some(json!({"host_port": port.host?, "container_port": port.own, "protocol": protocol}))
-        };
-        port.protocols().filter_map(mapping)
-    });
-    let mappings: Vec<Value> = mappings.filter(|_| !app.is_on_host_network()).collect();
-    let volumes = container.volumes.iter().map(|volume| {
-        json!({"container_path": volume.container_path, "host_path": volume.host_path, "mode": volume.mode})
-    });
-    let mut shown = json!({"type": container.kind, "volumes": volumes.collect::<Vec<_>>()});
+fn container(app: &App, container: &Container, task: &Task, ports: &[Assigned<'_>]) -> ContainerInfo {
     let network = app.networks.first().filter(|_| !app.is_on_host_network());
+    let mapped = ports.iter().filter(|_| network.is_some());
+    let port_mappings = mapped.flat_map(|port| {
+        let protocols = port.port.protocol.names().iter();
+        protocols.filter_map(|protocol| {
+            Some(PortMappingInfo {
+                host_port: port.host?,
+                container_port: port.own,
+                protocol,
+            })
+        })
+    });
+    let port_mappings = port_mappings.collect();
+    let volumes = container.volumes.iter().map(|volume| VolumeInfo {
+        container_path: volume.container_path.clone(),
+        host_path: volume.host_path.clone(),
+        mode: volume.mode,
+    });
+    let mut info = ContainerInfo {
+        kind: container.kind,
+        volumes: volumes.collect(),
+        docker: None,
+        mesos: None,
+        network_infos: Vec::new(),
+        tty_info: None,
+    };
+    let name = network.and_then(|network| network.name.clone());
     if container.kind == ContainerKind::Docker {
-        let mode = match network {
-            None => "HOST",
-            Some(network) if network.mode == NetworkMode::Container => "USER",
-            Some(_) => "BRIDGE",
-        };
-        if let Some(docker) = &container.docker {
-            let mut parameters = json!(docker.parameters);
-            let own = json!({"key": "label", "value": format!("MESOS_TASK_ID={}", task.id)});
-            parameters
-                .as_array_mut()
-                .into_iter()
-                .for_each(|all| all.push(own.clone()));
-            shown["docker"] = json!({
-                "image": docker.image, "network": mode, "port_mappings": mappings, "parameters": parameters,
-                "privileged": docker.privileged, "force_pull_image": docker.force_pull_image,
-            });
-        }
-        if let Some(name) = network.and_then(|network| network.name.as_ref()) {
-            shown["network_infos"] = json!([{"name": name}]);
-        }
-        return shown;
+        info.docker = container.docker.as_ref().map(|docker| {
+            let parameters = docker
+                .parameters
+                .iter()
+                .map(|it| (it.key.clone(), it.value.clone()));
+            let own = ("label".to_owned(), format!("MESOS_TASK_ID={}", task.id));
+            DockerInfo {
+                image: docker.image.clone(),
+                network: match network.map(|network| network.mode) {
+                    None | Some(NetworkMode::Host) => DockerNetwork::Host,
+                    Some(NetworkMode::Container) => DockerNetwork::User,
+                    Some(NetworkMode::Bridge) => DockerNetwork::Bridge,
+                },
+                port_mappings,
+                parameters: parameters
+                    .chain([own])
+                    .map(|(key, value)| KeyValue { key, value })
+                    .collect(),
+                privileged: docker.privileged,
+                force_pull_image: docker.force_pull_image,
+            }
+        });
+        info.network_infos.extend(name.map(|name| NetworkInfo {
+            name,
+            ..NetworkInfo::default()
+        }));
+    } else {
+        let image = container.docker.as_ref().map(|docker| Image::Docker {
+            docker: ImageName {
+                name: docker.image.clone(),
+            },
+            cached: !docker.force_pull_image,
+        });
+        info.mesos = Some(MesosInfo { image });
+        info.network_infos.extend(network.map(|network| NetworkInfo {
+            name: name.unwrap_or_else(|| BRIDGE.to_owned()),
+            ip_addresses: vec![Empty {}],
+            labels: Labels::unless_empty(&network.labels),
+            port_mappings,
+        }));
+        info.tty_info = (app.tty == Some(true)).then_some(Empty {});
     }
-    shown["mesos"] = json!({});
-    if let Some(docker) = &container.docker {
-        let image =
-            json!({"type": "DOCKER", "docker": {"name": docker.image}, "cached": !docker.force_pull_image});
-        shown["mesos"]["image"] = image;
-    }
-    if let Some(network) = network {
-        shown["network_infos"] = json!([{
-            "name": network.name.as_deref().unwrap_or(BRIDGE), "ip_addresses": [{}],
-            "labels": labels(&network.labels), "port_mappings": mappings,
-        }]);
-    }
-    if app.tty == Some(true) {
-        shown["tty_info"] = json!({});
-    }
-    shown
-}
-
-/// Variables of the app override Marathon's own.
-fn environment(app: &App, task: &Task, ports: &[Assigned<'_>]) -> BTreeMap<String, String> {
-    let mut env = BTreeMap::new();
-    let mut set = |name: &str, value: &str| env.insert(name.to_owned(), value.to_owned());
-    set("MESOS_TASK_ID", &task.id);
-    set("MARATHON_APP_ID", &app.id);
-    set("MARATHON_APP_VERSION", &app.version);
-    set("HOST", &task.host);
-    // Scala always writes a decimal point.
-    set("MARATHON_APP_RESOURCE_CPUS", &format!("{:?}", app.cpus));
-    set("MARATHON_APP_RESOURCE_MEM", &format!("{:?}", app.mem));
-    set("MARATHON_APP_RESOURCE_DISK", &format!("{:?}", app.disk));
-    set("MARATHON_APP_RESOURCE_GPUS", &app.gpus.to_string());
-    if let Some(docker) = app.docker() {
-        set("MARATHON_APP_DOCKER_IMAGE", &docker.image);
-    }
-    let mut labels = Vec::new();
-    for (label, value) in &app.labels {
-        let name = variable_name(label);
-        let variable = format!("MARATHON_APP_LABEL_{name}");
-        if variable.len() < MAX_LABEL_LENGTH && value.len() < MAX_LABEL_LENGTH {
-            set(&variable, value);
-            labels.push(name);
-        }
-    }
-    set("MARATHON_APP_LABELS", &labels.join(" "));
-
-    // Where others reach the task: on the host, if it has a port there.
-    let numbers: Vec<String> = ports
-        .iter()
-        .map(|port| port.host.unwrap_or(port.own).to_string())
-        .collect();
-    for (index, (number, port)) in numbers.iter().zip(ports).enumerate() {
-        let declared = port.port.container.unwrap_or(port.port.service);
-        set(&format!("PORT{index}"), number);
-        if declared != 0 {
-            set(&format!("PORT_{declared}"), number);
-        }
-        if let Some(name) = port.port.name {
-            set(&format!("PORT_{}", variable_name(name)), number);
-        }
-    }
-    if let Some(first) = numbers.first() {
-        set("PORT", first);
-        set("PORTS", &numbers.join(","));
-    }
-    env.extend(app.env.clone());
-    env
-}
-
-fn variable_name(text: &str) -> String {
-    SPECIAL.replace_all(text, "_").to_uppercase()
+    info
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
 
     /// The `TaskInfo` of the first task of an app with these fields.
@@ -305,7 +249,7 @@ mod tests {
         let ports = [31000, 31001];
         let task = json!({"id": "web.1", "app": "/web", "version": "", "slave": "S0", "host": "a", "attributes": {},
             "ports": ports[..app.host_ports().len()], "checks": [], "staged_at": "2016-04-01T12:00:00Z"});
-        task_info(&app, &serde_json::from_value(task).unwrap())
+        json!(task_info(&app, &serde_json::from_value(task).unwrap()))
     }
 
     #[test]
@@ -321,6 +265,7 @@ mod tests {
             ("PORTS", "31000,31001"),
             ("PORT_80", "31000"),
             ("PORT_WEB_A", "31000"),
+            ("PORT_WEB-A", "31000"),
             ("MARATHON_APP_RESOURCE_MEM", "128.0"),
             ("MARATHON_APP_LABELS", "TIER_X"),
             ("MARATHON_APP_LABEL_TIER_X", "1"),
@@ -332,6 +277,25 @@ mod tests {
                 "{name}: {env:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_stored_app_cannot_make_a_launch_invalid() {
+        let app = App {
+            cpus: 0.1,
+            mem: 0.0,
+            disk: 0.0001,
+            ..App::default()
+        };
+        let task = Task {
+            ports: vec![53, 53],
+            ..Task::default()
+        };
+        let expected = json!([
+            {"name": "cpus", "type": "SCALAR", "scalar": {"value": 0.1}},
+            {"name": "ports", "type": "RANGES", "ranges": {"range": [{"begin": 53, "end": 53}]}},
+        ]);
+        assert_eq!(json!(task_info(&app, &task).resources), expected);
     }
 
     #[test]

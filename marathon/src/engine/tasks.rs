@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mesoscloud_marathon_api::shared::Shared;
 
-use super::matcher::Place;
+use super::place::Place;
 use super::task::Task;
 
 /// All tasks, by their apps and ids.
@@ -19,6 +19,18 @@ impl Tasks {
     /// The tasks of one app.
     pub fn of<'a>(&'a self, app: &str) -> impl Iterator<Item = &'a Task> + use<'a> {
         self.by_app.get(app).into_iter().flat_map(BTreeMap::values)
+    }
+
+    pub fn of_mut<'a>(&'a mut self, app: &str) -> impl Iterator<Item = &'a mut Task> + use<'a> {
+        self.by_app
+            .get_mut(app)
+            .into_iter()
+            .flat_map(BTreeMap::values_mut)
+    }
+
+    /// How many tasks an app has.
+    pub fn count(&self, app: &str) -> usize {
+        self.by_app.get(app).map_or(0, BTreeMap::len)
     }
 
     /// The ids of the apps that have tasks.

@@ -1,10 +1,14 @@
 //! Tasks whose agents are unreachable. Their apps say when they are replaced and when they are forgotten (`unreachableStrategy`).
 
+use mesoscloud_marathon_api::constraint::Operator;
 use mesoscloud_marathon_api::definition::Absence;
 
+use super::announce::Condition;
 use super::effects::Key;
+use super::plan::is_outdated;
 use super::state::State;
 use super::task::Task;
+use super::victims;
 
 impl State {
     /// The tasks that count as instances of an app.
@@ -33,17 +37,66 @@ impl State {
             Absence::Expunged => true,
         });
         let due: Vec<(Absence, Task)> = due.map(|(absence, task)| (absence, task.clone())).collect();
-        for (absence, mut task) in due {
-            self.effects.changed.insert(Key::Tasks(task.app.clone()));
-            self.touched.insert(task.app.clone());
-            if absence == Absence::Expunged {
-                tracing::info!("forgetting the task {}, whose agent is unreachable", task.id);
-                self.tasks.remove(&task.id);
-            } else {
-                task.is_inactive = true;
-                self.publish_instance(&task, "UnreachableInactive");
-                self.tasks.insert(task);
-            }
+        for (absence, task) in due {
+            self.apply_absence(task, absence);
+        }
+    }
+
+    /// Waits for a task whose agent is unreachable, replaces it, or forgets it.
+    pub(super) fn apply_absence(&mut self, mut task: Task, absence: Absence) {
+        self.effects.changed.insert(Key::Tasks(task.app.clone()));
+        self.touched.insert(task.app.clone());
+        if absence != Absence::Awaited && !task.is_inactive {
+            task.is_inactive = true;
+            self.effects.announce(&task, Condition::UnreachableInactive);
+            // Constraints may allow what they did not before.
+            self.wants_offers.insert(task.app.clone());
+        }
+        if absence == Absence::Expunged {
+            tracing::info!("forgetting the task {}, whose agent is unreachable", task.id);
+            self.tasks.remove(&task.id);
+        } else {
+            self.tasks.insert(task);
+        }
+    }
+
+    /// Takes back a task that had been replaced. If constraints do not allow it beside those that were placed meanwhile, one of them goes.
+    pub(super) fn readmit(&mut self, id: &str) {
+        let Some((task, app)) = self
+            .tasks
+            .get(id)
+            .and_then(|task| Some((task, self.present(&task.app)?)))
+        else {
+            return;
+        };
+        if is_outdated(app, task) || task.killed_at.is_some() {
+            return;
+        }
+        let spread = self.spread(app, Some(id));
+        let violated = spread
+            .violated(&task.attributes)
+            .filter(|constraint| constraint.operator != Operator::GroupBy);
+        let fields: Vec<&String> = violated.map(|constraint| &constraint.field).collect();
+        if fields.is_empty() {
+            return;
+        }
+        let is_rival = |other: &&Task| {
+            !is_outdated(app, other)
+                && fields
+                    .iter()
+                    .all(|field| other.attributes.get(*field) == task.attributes.get(*field))
+        };
+        let rivals: Vec<&Task> = self
+            .active_tasks_of(&app.id)
+            .into_iter()
+            .filter(is_rival)
+            .collect();
+        if rivals.iter().all(|rival| rival.killed_at.is_none())
+            && let Some(victim) = victims::choose(app, rivals, 1)
+                .first()
+                .map(|victim| victim.id.clone())
+        {
+            self.kill_task(&victim);
         }
     }
 }

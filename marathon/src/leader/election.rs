@@ -9,8 +9,9 @@ use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 use zookeeper_client as zk;
 
-use super::driver::{self, Masters};
+use super::driver;
 use super::leadership::Leader;
+use super::masters::Masters;
 use super::metrics::Metrics;
 use crate::settings::Settings;
 use crate::storage::store::Trouble;

@@ -17,6 +17,7 @@ use super::metrics::{Metrics, Snapshot};
 use super::probe::check;
 use crate::engine::records::Change;
 use crate::engine::{Effects, Key, Rules, State};
+use crate::mesos::Call;
 use crate::settings::Settings;
 use crate::storage::store::{Store, Trouble};
 use crate::storage::versions::Versions;
@@ -43,7 +44,7 @@ pub struct Leader {
     pub master: watch::Sender<Option<String>>,
     metrics: Arc<Metrics>,
     wake_up: Notify,
-    calls: mpsc::UnboundedSender<String>,
+    calls: mpsc::UnboundedSender<Call>,
     /// Who waits until everything is stored.
     waiting: mpsc::UnboundedSender<oneshot::Sender<()>>,
     stopped: watch::Sender<bool>,
@@ -68,10 +69,11 @@ impl Leader {
         client: zk::Client,
         node: &str,
         metrics: Arc<Metrics>,
-    ) -> Result<(Arc<Self>, mpsc::UnboundedReceiver<String>), Trouble> {
+    ) -> Result<(Arc<Self>, mpsc::UnboundedReceiver<Call>), Trouble> {
         let mut state = State::new(Rules {
             launch_timeout: settings.task_launch_timeout,
             revive_interval: settings.revive_interval,
+            announces_killing: settings.has_task_killing(),
         });
         let began = (Timestamp::now(), Instant::now());
         state.now = began.0;
@@ -190,13 +192,11 @@ impl Leader {
         if is_due {
             state.now = self.now();
             state.tick();
-            for (task, index) in state.due_checks() {
+            for probe in state.due_probes() {
                 let leader = Arc::clone(self);
                 self.spawn_while_leading(async move {
-                    let result = check(&leader.http, &task, &task.checks[index]).await;
-                    leader
-                        .handle(|state| state.record_health(&task.id, index, result))
-                        .await;
+                    let outcome = check(&leader.http, &probe).await;
+                    leader.handle(|state| state.record_probe(&probe, outcome)).await;
                 });
             }
         }

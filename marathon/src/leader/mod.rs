@@ -5,5 +5,6 @@ pub mod election;
 mod events;
 pub mod http;
 pub mod leadership;
+pub mod masters;
 pub mod metrics;
 mod probe;

@@ -88,7 +88,7 @@ impl World {
         };
         match call["type"].as_str().unwrap() {
             "ACCEPT" => {
-                let offer = call["accept"]["offer_ids"][0].as_str().unwrap();
+                let offer = call["accept"]["offer_ids"][0]["value"].as_str().unwrap();
                 let agent = self.offers.remove(offer);
                 let agent = agent.filter(|agent| self.agents[*agent].is_registered);
                 for info in call["accept"]["operations"][0]["launch"]["task_infos"]
@@ -114,7 +114,7 @@ impl World {
             }
             "DECLINE" => {
                 for offer in call["decline"]["offer_ids"].as_array().unwrap() {
-                    self.offers.remove(offer.as_str().unwrap());
+                    self.offers.remove(offer["value"].as_str().unwrap());
                 }
             }
             "KILL" => {
@@ -183,7 +183,7 @@ impl World {
             let amount = |name: &str| json!({"name": name, "scalar": {"value": 1000}});
             let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31099}]}});
             offers.push(json!({
-                "id": id, "agent_id": {"value": format!("S{agent}")}, "hostname": format!("h{agent}"),
+                "id": {"value": id}, "agent_id": {"value": format!("S{agent}")}, "hostname": format!("h{agent}"),
                 "resources": [amount("cpus"), amount("mem"), ports],
             }));
             self.offers.insert(id, agent);

@@ -44,6 +44,7 @@ fn new_state(now: Timestamp, seed: u64) -> State {
     let mut state = State::new(Rules {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
+        announces_killing: false,
     });
     state.now = now;
     state.random = StdRng::seed_from_u64(seed);
@@ -131,7 +132,7 @@ impl World {
             if self.random.random_bool(self.risk) {
                 return self.replace_marathon();
             }
-            self.calls.push_back(serde_json::from_str(&call).unwrap());
+            self.calls.push_back(json!(call));
         }
     }
 
@@ -139,7 +140,8 @@ impl World {
     fn handle(&mut self, event: &Value) {
         let count = |state: &State| APPS.map(|app| state.active_tasks_of(app).len());
         let before = count(&self.marathon);
-        self.marathon.handle_event(event);
+        self.marathon
+            .handle_event(serde_json::from_value(event.clone()).unwrap());
         for ((app, before), now) in APPS.iter().zip(before).zip(count(&self.marathon)) {
             let wanted = self.marathon.apps.get(*app).map_or(0, |app| app.instances);
             // Half as many more, or one, while others are replaced.
@@ -158,8 +160,9 @@ impl World {
             self.reconciles_at = self.marathon.now + RECONCILE_INTERVAL;
         }
         self.marathon.tick();
-        for (task, index) in self.marathon.due_checks() {
-            self.marathon.record_health(&task.id, index, Ok(()));
+        for probe in self.marathon.due_probes() {
+            self.marathon
+                .record_probe(&probe, super::probe::Outcome::Connected);
         }
     }
 
@@ -252,8 +255,7 @@ impl World {
                 }
                 self.framework = None;
                 let message = json!({"message": "Framework has been removed"});
-                self.marathon
-                    .handle_event(&json!({"type": "ERROR", "error": message}));
+                self.handle(&json!({"type": "ERROR", "error": message}));
                 self.subscribe();
             }
             _ => {

@@ -1,0 +1,47 @@
+//! The response to `GET_FRAMEWORKS` of the operator API.
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::values::Id;
+
+#[derive(Debug, Deserialize)]
+pub struct Frameworks {
+    get_frameworks: List,
+}
+
+#[derive(Debug, Deserialize)]
+struct List {
+    #[serde(default)]
+    frameworks: Vec<Framework>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Framework {
+    framework_info: Info,
+    connected: bool,
+    #[serde(default)]
+    allocated_resources: Vec<IgnoredAny>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Info {
+    id: Id,
+    name: String,
+}
+
+impl Frameworks {
+    /// The request's body.
+    pub const REQUEST: &str = r#"{"type":"GET_FRAMEWORKS"}"#;
+
+    /// The id of a framework with this name whose tasks run while no scheduler is connected for it.
+    pub fn abandoned(&self, name: &str) -> Option<&str> {
+        let mut named = self
+            .get_frameworks
+            .frameworks
+            .iter()
+            .filter(|it| it.framework_info.name == name);
+        let abandoned = named.find(|it| !it.connected && !it.allocated_resources.is_empty());
+        abandoned.map(|it| it.framework_info.id.value.as_str())
+    }
+}

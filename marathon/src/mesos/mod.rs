@@ -1,0 +1,19 @@
+//! The messages of Mesos' scheduler API v1, as far as Marathon uses them (`mesos.proto`, `scheduler.proto`).
+//!
+//! Fields and values that are not known here are ignored, so that a newer master can add some.
+
+mod call;
+mod event;
+mod frameworks;
+mod launch;
+mod offer;
+mod record_io;
+mod values;
+
+pub use self::call::{Call, Filters, FrameworkInfo, Request, TaskRef};
+pub use self::event::{Event, Source, TaskState, TaskStatus};
+pub use self::frameworks::Frameworks;
+pub use self::launch::*;
+pub use self::offer::{Attribute, Offer};
+pub use self::record_io::Decoder;
+pub use self::values::{Amount, Id, Nanoseconds, Range};
