@@ -1,6 +1,6 @@
 //! The definition of an app.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -14,9 +14,6 @@ use super::definition::{
 use super::error::{ValidationError, Violation};
 use super::shared::Shared;
 use super::{id, legacy, schema, support};
-
-/// The range from which service ports are assigned (`local_port_min` and `local_port_max`).
-const SERVICE_PORTS: std::ops::Range<u16> = 10_000..20_000;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -265,29 +262,6 @@ impl App {
     /// The host ports that each task needs. 0 means any free port.
     pub fn host_ports(&self) -> Vec<u16> {
         self.ports().iter().filter_map(|port| port.host).collect()
-    }
-
-    /// Replaces every service port 0 by that of the `previous` version, or by the first that is free, and adds it to
-    /// the `taken` ones.
-    pub fn assign_service_ports(&mut self, taken: &mut BTreeSet<u16>, previous: &[u16]) {
-        let given = self.service_ports();
-        let container = self.container.as_mut();
-        let mappings = container.and_then(|container| container.port_mappings.as_mut());
-        let mappings = mappings
-            .into_iter()
-            .flatten()
-            .map(|mapping| &mut mapping.service_port);
-        let definitions = self.port_definitions.iter_mut().flatten();
-        let definitions = definitions.map(|definition| &mut definition.port);
-        for (index, port) in mappings.chain(definitions).enumerate() {
-            if *port == 0 {
-                let is_kept = |port: &u16| SERVICE_PORTS.contains(port) && !given.contains(port);
-                let kept = previous.get(index).copied().filter(is_kept);
-                let free = || SERVICE_PORTS.into_iter().find(|port| !taken.contains(port));
-                *port = kept.or_else(free).unwrap_or(0);
-                taken.insert(*port);
-            }
-        }
     }
 
     /// Whether tasks of `old` are as good as new ones: at most the number of instances differs.

@@ -46,6 +46,20 @@ impl Program {
         kilobytes.parse::<f64>().unwrap() / 1024.0
     }
 
+    /// The CPU time that it has used, in seconds.
+    pub fn cpu_seconds(&self) -> f64 {
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id())).unwrap();
+        // `utime` and `stime` are the 12th and 13th fields after the name, in hundredths of a second.
+        let times = stat
+            .rsplit(')')
+            .next()
+            .unwrap()
+            .split_whitespace()
+            .skip(11)
+            .take(2);
+        times.map(|time| time.parse::<f64>().unwrap()).sum::<f64>() / 100.0
+    }
+
     /// What it has written so far.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.directory.path().join("log")).unwrap()

@@ -19,7 +19,7 @@ use super::tasks::{self, Kill};
 use super::views::{AppView, Embed};
 use crate::engine::State;
 use crate::engine::deployment::Deployment;
-use crate::engine::tree::RootGroup;
+use crate::engine::draft::Draft;
 use crate::error::ApiError;
 
 /// What every app in a list is shown with.
@@ -61,19 +61,18 @@ impl ApiRequest {
                 self.put_app(&id, is_new).await
             }
             ("DELETE", Resource::App) => {
-                let removal = |root: &mut RootGroup| {
-                    let removed = root.apps.remove(&id);
-                    removed.map(drop).ok_or_else(|| ApiError::unknown_app(&id))
+                let removal = |draft: &mut Draft<'_>| {
+                    let removed = draft.remove_app(&id).then_some(());
+                    removed.ok_or_else(|| ApiError::unknown_app(&id))
                 };
                 // Unlike all other changes, this one is forced by default.
                 let force = parameters.flag("force") != Some(false);
                 Ok(deployed(&state.change(id::parent(&id), force, removal)?))
             }
             ("POST", Resource::Restart) => {
-                let restart = |root: &mut RootGroup| {
-                    let app = root.apps.get_mut(&id).ok_or_else(|| ApiError::unknown_app(&id))?;
-                    app.version_info.last_config_change_at.clear();
-                    Ok(())
+                let restart = |draft: &mut Draft<'_>| {
+                    let restarted = draft.restart_app(&id).then_some(());
+                    restarted.ok_or_else(|| ApiError::unknown_app(&id))
                 };
                 Ok(deployed(&self.change(&mut state, id::parent(&id), restart)?))
             }
@@ -162,7 +161,7 @@ impl ApiRequest {
             [app] => id::parent(&app.id).to_owned(),
             _ => "/".to_owned(),
         };
-        let change = |root: &mut RootGroup| Ok(apps.into_iter().try_for_each(|app| root.put_app(app))?);
+        let change = |draft: &mut Draft<'_>| Ok(apps.into_iter().try_for_each(|app| draft.put_app(app))?);
         self.change(state, &group, change)
     }
 

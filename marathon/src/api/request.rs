@@ -14,7 +14,7 @@ use super::media_type::{self, JSON};
 use super::parameters::Parameters;
 use crate::engine::State;
 use crate::engine::deployment::Deployment;
-use crate::engine::tree::RootGroup;
+use crate::engine::draft::Draft;
 use crate::error::ApiError;
 use crate::leader::leadership::Leader;
 
@@ -73,7 +73,7 @@ impl ApiRequest {
         &self,
         state: &mut State,
         group: &str,
-        change: impl FnOnce(&mut RootGroup) -> Result<(), ApiError>,
+        change: impl FnOnce(&mut Draft<'_>) -> Result<(), ApiError>,
     ) -> Result<Deployment, ApiError> {
         state.change(group, self.parameters.is_set("force"), change)
     }

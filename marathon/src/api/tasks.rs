@@ -12,8 +12,8 @@ use super::app_route::wildcard;
 use super::parameters::Parameters;
 use super::request::{ApiRequest, ApiResult, deployed, listed, ok, wrong_method};
 use crate::engine::State;
+use crate::engine::draft::Draft;
 use crate::engine::task::Task;
-use crate::engine::tree::RootGroup;
 use crate::error::ApiError;
 
 impl ApiRequest {
@@ -131,11 +131,9 @@ impl Kill {
             for task in tasks.filter(|task| task.killed_at.is_none() && !task.is_inactive) {
                 *counts.entry(task.app.clone()).or_default() += 1;
             }
-            let scaling = |root: &mut RootGroup| {
+            let scaling = |draft: &mut Draft<'_>| {
                 for (app, count) in counts {
-                    if let Some(app) = root.apps.get_mut(&app) {
-                        app.instances = (app.instances - count).max(0);
-                    }
+                    draft.scale_app(&app, |instances| instances - count);
                 }
                 Ok(())
             };

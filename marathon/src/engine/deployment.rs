@@ -3,13 +3,23 @@
 
 use std::collections::BTreeMap;
 
-use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::error::ValidationError;
+use mesoscloud_marathon_api::shared::Shared;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::tree::RootGroup;
-use crate::error::ApiError;
+use super::dependencies;
+use super::draft::Draft;
+use super::size::json_size;
+use super::tree::Tree;
+
+/// How large the definitions that one deployment changes can be as JSON, old and new ones together. They are stored as one record.
+const MAX_CHANGED_BYTES: usize = 32 << 20;
+/// The events of a step repeat the whole plan, so together they grow with the square of its size. If they would have more than about
+/// this many bytes, they leave the plan's steps out.
+const MAX_REPEATED_BYTES: usize = 8 << 20;
+/// About the size of an action as JSON, without the id of its app.
+const ACTION_BYTES: usize = 50;
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub enum ActionKind {
@@ -40,18 +50,6 @@ pub struct Step {
     pub actions: Vec<Action>,
 }
 
-impl Step {
-    fn new<'a>(actions: impl Iterator<Item = (ActionKind, &'a App)>) -> Self {
-        let actions = actions.map(|(kind, app)| Action {
-            kind,
-            app: app.id.clone(),
-        });
-        Self {
-            actions: actions.collect(),
-        }
-    }
-}
-
 /// A change of apps that is not complete yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Deployment {
@@ -59,10 +57,10 @@ pub struct Deployment {
     /// The version the change leads to.
     pub version: String,
     /// The groups and apps that change, as they were before.
-    pub original: RootGroup,
+    pub original: Tree,
     /// The same as they will be.
-    pub target: RootGroup,
-    pub steps: Vec<Step>,
+    pub target: Tree,
+    pub steps: Shared<Vec<Step>>,
     /// The index of the present step.
     pub current: usize,
     /// The apps of the present step that are not done, and what happens to them.
@@ -71,31 +69,51 @@ pub struct Deployment {
     /// The indexes of the first and the last step that concern each app.
     #[serde(skip)]
     turns: BTreeMap<String, (usize, usize)>,
+    /// About the size of the steps as JSON.
+    #[serde(skip)]
+    plan_bytes: usize,
+}
+
+/// The fields of an event about a deployment. They share its steps, which only become JSON if somebody subscribes to events.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeploymentEvent {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
+    plan: Plan,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    current_step: Option<Step>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+struct Plan {
+    id: String,
+    steps: Shared<Vec<Step>>,
+    version: String,
 }
 
 impl Deployment {
-    /// Plans a change of groups and apps. `target` is all of them, until [`Self::keep_differences`] is called.
-    pub fn plan(
-        original: RootGroup,
-        version: &str,
-        change: impl FnOnce(&mut RootGroup) -> Result<(), ApiError>,
-    ) -> Result<Self, ApiError> {
-        let mut target = original.clone();
-        change(&mut target)?;
-        target.complete(&original, version);
-        if target.apps.keys().any(|app| target.groups.contains_key(app)) {
-            let error = "Groups and Applications may not have the same identifier.";
-            return Err(ApiError::invalid("/", error));
+    /// Plans the change that a completed draft makes.
+    pub fn plan(draft: Draft<'_>, version: String) -> Result<Self, ValidationError> {
+        let steps = plan_steps(&draft)?.into();
+        let (original, target) = draft.into_difference();
+        if json_size(&(&original, &target), MAX_CHANGED_BYTES) > MAX_CHANGED_BYTES {
+            let error = format!(
+                "the old and new definitions of the apps that change have more than {} MiB. Change fewer apps at once",
+                MAX_CHANGED_BYTES >> 20
+            );
+            return Err(ValidationError::invalid("/", &error));
         }
         let mut deployment = Self {
             id: Uuid::new_v4().to_string(),
-            version: version.to_owned(),
-            steps: plan_steps(&original, &target)?,
+            version,
             original,
             target,
+            steps,
             current: 0,
             open: BTreeMap::new(),
             turns: BTreeMap::new(),
+            plan_bytes: 0,
         };
         deployment.begin();
         Ok(deployment)
@@ -109,20 +127,21 @@ impl Deployment {
                 turn.1 = index;
             }
         }
-        self.open_step();
+        let actions = self.steps.iter().flat_map(|step| &step.actions);
+        self.plan_bytes = actions.map(|action| ACTION_BYTES + action.app.len()).sum();
+        self.go_to_step(self.current);
     }
 
-    /// Counts all apps of the present step as not done.
-    pub fn open_step(&mut self) {
-        let step = self.steps.get(self.current).into_iter();
-        let actions = step.flat_map(|step| &step.actions);
+    /// Makes this step the present one, and counts all its apps as not done.
+    pub fn go_to_step(&mut self, index: usize) {
+        self.current = index;
+        let actions = self.current_actions().iter();
         self.open = actions.map(|action| (action.app.clone(), action.kind)).collect();
     }
 
-    /// Forgets the groups and apps that do not change.
-    pub fn keep_differences(&mut self) {
-        keep_differences(&mut self.original.apps, &mut self.target.apps);
-        keep_differences(&mut self.original.groups, &mut self.target.groups);
+    /// The actions of the present step. There are none after the last one.
+    pub fn current_actions(&self) -> &[Action] {
+        self.steps.get(self.current).map_or(&[], |step| &step.actions)
     }
 
     /// The ids of the apps that it changes.
@@ -142,63 +161,62 @@ impl Deployment {
             .is_some_and(|(first, _)| *first == self.current)
     }
 
-    /// The deployment as `/v2/deployments` shows it.
-    pub fn to_json(&self) -> Value {
-        let current = self.steps.get(self.current).into_iter();
-        let current = current
-            .flat_map(|step| &step.actions)
-            .map(|action| json!({"action": action.kind, "app": action.app, "readinessCheckResults": []}));
-        json!({
-            "id": self.id,
-            "version": self.version,
-            "affectedApps": self.apps().collect::<Vec<_>>(),
-            "affectedPods": [],
-            "steps": self.steps,
-            "currentActions": current.collect::<Vec<_>>(),
-            "currentStep": self.current + 1,
-            "totalSteps": self.steps.len(),
-        })
-    }
-
-    /// The field `plan` of its events.
-    pub fn plan_json(&self) -> Value {
-        json!({"id": self.id, "steps": self.steps, "version": self.version})
-    }
-}
-
-fn keep_differences<T: PartialEq>(original: &mut BTreeMap<String, T>, target: &mut BTreeMap<String, T>) {
-    original.retain(|id, old| {
-        let is_same = target.get(id) == Some(old);
-        if is_same {
-            target.remove(id);
+    /// The event for the beginning or the end of the present step.
+    pub fn step_event(&self) -> DeploymentEvent {
+        let mut event = self.final_event();
+        if self.plan_bytes.saturating_mul(2 * self.steps.len()) > MAX_REPEATED_BYTES {
+            event.plan.steps = Shared::default();
         }
-        !is_same
-    });
+        event.id = None;
+        event.current_step = self.steps.get(self.current).cloned();
+        event
+    }
+
+    /// The event for its success or its failure.
+    pub fn final_event(&self) -> DeploymentEvent {
+        DeploymentEvent {
+            id: Some(self.id.clone()),
+            plan: Plan {
+                id: self.id.clone(),
+                steps: self.steps.clone(),
+                version: self.version.clone(),
+            },
+            current_step: None,
+        }
+    }
 }
 
 /// Deleted apps are stopped first and new ones started without tasks. Then each app is changed after those on which it
 /// depends.
-fn plan_steps(original: &RootGroup, target: &RootGroup) -> Result<Vec<Step>, ApiError> {
-    let gone = original.apps.iter();
-    let gone = gone.filter(|(id, _)| !target.apps.contains_key(*id));
-    let new = target.apps.iter();
-    let new = new.filter(|(id, _)| !original.apps.contains_key(*id));
-    let mut steps = vec![
-        Step::new(gone.map(|(_, app)| (ActionKind::Stop, &**app))),
-        Step::new(new.map(|(_, app)| (ActionKind::Start, &**app))),
-    ];
-    for apps in target.in_order()? {
-        let changes = apps
-            .into_iter()
-            .filter_map(|app| match original.apps.get(&app.id) {
-                Some(old) if old.version == app.version => None,
-                Some(old) if !app.runs_like(old) => Some((ActionKind::Restart, app)),
-                _ => Some((ActionKind::Scale, app)),
-            });
-        steps.push(Step::new(changes));
+fn plan_steps(draft: &Draft<'_>) -> Result<Vec<Step>, ValidationError> {
+    let action = |kind, app: &str| Action {
+        kind,
+        app: app.to_owned(),
+    };
+    let (mut stops, mut starts) = (Vec::new(), Vec::new());
+    for change in draft.apps.changes() {
+        match change {
+            (id, Some(_), None) => stops.push(action(ActionKind::Stop, id)),
+            (id, None, Some(_)) => starts.push(action(ActionKind::Start, id)),
+            _ => {}
+        }
     }
-    steps.retain(|step| !step.actions.is_empty());
-    Ok(steps)
+    let mut levels: BTreeMap<usize, Vec<Action>> = BTreeMap::new();
+    for (level, id) in dependencies::levels(draft)? {
+        let kind = match (draft.apps.before(id), draft.app(id)) {
+            (Some(old), Some(new))
+                if new.instances > 0
+                    && new.version_info.last_config_change_at != old.version_info.last_config_change_at =>
+            {
+                ActionKind::Restart
+            }
+            _ => ActionKind::Scale,
+        };
+        levels.entry(level).or_default().push(action(kind, id));
+    }
+    let steps = [stops, starts].into_iter().chain(levels.into_values());
+    let steps = steps.filter(|actions| !actions.is_empty());
+    Ok(steps.map(|actions| Step { actions }).collect())
 }
 
 /// Deployments that are not complete, in the order in which they began.
@@ -207,6 +225,8 @@ pub struct Deployments {
     by_version: BTreeMap<String, Deployment>,
     /// The version of the deployment that changes an app. There is at most one.
     of_apps: BTreeMap<String, String>,
+    /// The version of the deployment that has an id.
+    of_ids: BTreeMap<String, String>,
 }
 
 impl Deployments {
@@ -227,10 +247,27 @@ impl Deployments {
         self.by_version.get(version)
     }
 
+    /// Continues a deployment at the step that was stored apart from it. Returns whether there is such a deployment.
+    pub fn resume(&mut self, version: &str, step: usize) -> bool {
+        let Some(deployment) = self.by_version.get_mut(version) else {
+            return false;
+        };
+        // Older releases store the step with the plan.
+        if (deployment.current..deployment.steps.len()).contains(&step) {
+            deployment.go_to_step(step);
+        }
+        true
+    }
+
+    pub fn with_id(&self, id: &str) -> Option<&Deployment> {
+        self.by_version.get(self.of_ids.get(id)?)
+    }
+
     pub fn insert(&mut self, deployment: Deployment) {
         let version = deployment.version.clone();
         let apps = deployment.apps().map(|app| (app.clone(), version.clone()));
         self.of_apps.extend(apps);
+        self.of_ids.insert(deployment.id.clone(), version.clone());
         self.by_version.insert(version, deployment);
     }
 
@@ -239,6 +276,7 @@ impl Deployments {
         for app in removed.apps() {
             self.of_apps.remove(app);
         }
+        self.of_ids.remove(&removed.id);
         Some(removed)
     }
 }

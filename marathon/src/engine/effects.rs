@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::shared::Shared;
+use serde::Serialize;
 use serde_json::Value;
 
+use super::deployment::DeploymentEvent;
 use crate::mesos::Call;
 
 /// What is stored under one name, and written anew as a whole.
@@ -20,6 +22,30 @@ pub enum Key {
     Tasks(String),
     /// The deployment that leads to this version.
     Deployment(String),
+    /// The step that this deployment has reached.
+    Step(String),
+    /// What the change that led to this version has replaced.
+    History(String),
+}
+
+/// What an event says, besides its kind and its time.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub enum Fields {
+    Json(Value),
+    Deployment(Box<DeploymentEvent>),
+}
+
+impl From<Value> for Fields {
+    fn from(fields: Value) -> Self {
+        Self::Json(fields)
+    }
+}
+
+impl From<DeploymentEvent> for Fields {
+    fn from(event: DeploymentEvent) -> Self {
+        Self::Deployment(Box::new(event))
+    }
 }
 
 /// Side effects that the [`crate::leader`] carries out: it stores the state, then calls Mesos, then publishes events. In this order, the
@@ -38,7 +64,7 @@ pub struct Effects {
     pub accepted_offers: usize,
     pub declined_offers: usize,
     /// Events for clients of the API, by their kinds.
-    pub events: Vec<(&'static str, Value)>,
+    pub events: Vec<(&'static str, Fields)>,
 }
 
 impl Effects {
@@ -46,7 +72,7 @@ impl Effects {
         self.changed.is_empty() && self.versions.is_empty() && self.calls.is_empty() && self.events.is_empty()
     }
 
-    pub fn publish(&mut self, kind: &'static str, fields: Value) {
-        self.events.push((kind, fields));
+    pub fn publish(&mut self, kind: &'static str, fields: impl Into<Fields>) {
+        self.events.push((kind, fields.into()));
     }
 }

@@ -8,15 +8,22 @@
 
 mod announce;
 pub mod backoff;
+#[cfg(test)]
+mod change_tests;
 mod checks;
+mod dependencies;
 pub mod deployment;
+pub mod draft;
 mod effects;
 mod environment;
+pub mod group_update;
 pub mod health;
+pub mod history;
 mod master;
 mod matcher;
 mod offers;
 pub mod operations;
+mod overlay;
 mod place;
 pub mod plan;
 mod ports;
@@ -25,11 +32,14 @@ mod progress;
 pub mod queue;
 pub mod readiness;
 pub mod records;
+mod rollback;
 #[cfg(test)]
 mod scenarios;
+mod service_ports;
 mod settle;
 #[cfg(test)]
 mod simulation;
+mod size;
 mod spread;
 mod state;
 mod status;

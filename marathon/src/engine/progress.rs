@@ -12,6 +12,7 @@ impl State {
         match (kind, self.apps.get(app)) {
             (ActionKind::Start, _) => true,
             (ActionKind::Scale | ActionKind::Restart, Some(about)) => {
+                // Only an app whose upgrade was given up keeps outdated tasks, and then its deployment only scales it.
                 plan::is_settled(about, &self.active_tasks_of(app), !self.halted.contains(app))
             }
             _ => self.tasks_of(app).is_empty(),
@@ -27,64 +28,69 @@ impl State {
         let Some(kind) = kind.filter(|kind| self.is_done(app, *kind)) else {
             return;
         };
-        if kind == ActionKind::Stop {
-            self.backoff.reset(app);
-            self.effects
-                .publish("app_terminated_event", json!({"appId": app}));
-        }
         let Some(deployment) = self.deployments.of_mut(app) else {
             return;
         };
+        if kind == ActionKind::Stop {
+            self.backoff.reset(app);
+            let stopped = deployment.original.apps.get(app);
+            for _ in 0..stopped.map_or(0, |stopped| stopped.health_checks.len()) {
+                self.effects
+                    .publish("remove_health_check_event", json!({"appId": app}));
+            }
+            self.effects
+                .publish("app_terminated_event", json!({"appId": app}));
+        }
         deployment.open.remove(app);
         if !deployment.open.is_empty() {
             return;
         }
-        let step = deployment.steps.get(deployment.current);
-        let event = json!({"plan": deployment.plan_json(), "currentStep": step});
-        self.effects.publish("deployment_step_success", event);
-        deployment.current += 1;
-        deployment.open_step();
+        self.effects
+            .publish("deployment_step_success", deployment.step_event());
+        deployment.go_to_step(deployment.current + 1);
         announce_step(&mut self.effects, deployment);
         self.touched.extend(deployment.open.keys().cloned());
         let version = deployment.version.clone();
-        if deployment.current == deployment.steps.len()
-            && let Some(complete) = self.deployments.remove(&version)
-        {
-            let event = json!({"plan": complete.plan_json(), "id": complete.id});
-            self.effects.publish("deployment_success", event);
+        if deployment.open.is_empty() {
+            self.end_deployment(version, "deployment_success");
+        } else if !self.effects.changed.contains(&Key::Deployment(version.clone())) {
+            // The plan is stored once, however many steps it has.
+            self.effects.changed.insert(Key::Step(version));
         }
-        self.effects.changed.insert(Key::Deployment(version));
     }
 
     /// Gives up a deployment without undoing it. Returns whether there was one with this id.
     pub fn give_up(&mut self, id: &str) -> bool {
-        let given_up = self.deployments.iter().find(|deployment| deployment.id == id);
-        let version = given_up.map(|deployment| deployment.version.clone());
-        let Some(deployment) = version.and_then(|version| self.deployments.remove(&version)) else {
+        let Some(deployment) = self.deployments.with_id(id) else {
             return false;
         };
         for app in deployment.apps() {
-            self.halted.insert(app.clone());
-            self.effects.changed.insert(Key::App(app.clone()));
+            if self.apps.contains_key(app) {
+                self.halted.insert(app.clone());
+                self.effects.changed.insert(Key::App(app.clone()));
+            }
             self.touched.insert(app.clone());
         }
-        self.effects
-            .changed
-            .insert(Key::Deployment(deployment.version.clone()));
-        let event = json!({"plan": deployment.plan_json(), "id": deployment.id});
-        self.effects.publish("deployment_failed", event);
+        self.end_deployment(deployment.version.clone(), "deployment_failed");
         true
+    }
+
+    fn end_deployment(&mut self, version: String, event: &'static str) {
+        if let Some(deployment) = self.deployments.remove(&version) {
+            self.effects.publish(event, deployment.final_event());
+        }
+        let records = [Key::Step(version.clone()), Key::Deployment(version)];
+        self.effects.changed.extend(records);
     }
 }
 
 /// Publishes the present step of a deployment.
 pub(super) fn announce_step(effects: &mut Effects, deployment: &Deployment) {
-    let Some(step) = deployment.steps.get(deployment.current) else {
+    if deployment.current_actions().is_empty() {
         return;
-    };
-    let event = json!({"plan": deployment.plan_json(), "currentStep": step});
-    effects.publish("deployment_info", event);
-    let apps = step.actions.iter().map(|action| &action.app);
+    }
+    effects.publish("deployment_info", deployment.step_event());
+    let apps = deployment.current_actions().iter().map(|action| &action.app);
     let apps = apps.filter(|app| deployment.begins_with(app));
     for app in apps.filter_map(|id| deployment.target.apps.get(id)) {
         for check in app.health_checks.iter() {

@@ -21,7 +21,7 @@ const FORMAT: u8 = 1;
 pub type Change = (String, Option<Vec<u8>>);
 
 /// The folders in which records are.
-pub const FOLDERS: [&str; 4] = ["apps", "groups", "tasks", "deployments"];
+pub const FOLDERS: [&str; 6] = ["apps", "groups", "tasks", "deployments", "steps", "history"];
 
 #[derive(Serialize, Deserialize)]
 struct AppRecord {
@@ -56,6 +56,8 @@ impl Key {
             Self::Group(id) => name("groups", id),
             Self::Tasks(id) => name("tasks", id),
             Self::Deployment(version) => name("deployments", version),
+            Self::Step(version) => name("steps", version),
+            Self::History(version) => name("history", version),
         }
     }
 }
@@ -77,7 +79,7 @@ impl State {
             }),
             Key::Group(id) => self.groups.get(id).map(|group| {
                 let (id, group) = (id.clone(), group.clone());
-                let versions = self.group_versions(&id).to_vec();
+                let versions = self.history.versions(&id).to_vec();
                 encode(&GroupRecord { id, group, versions })
             }),
             Key::Tasks(id) => {
@@ -98,6 +100,8 @@ impl State {
                 })
             }
             Key::Deployment(version) => self.deployments.get(version).map(encode),
+            Key::Step(version) => self.deployments.get(version).map(|it| encode(&it.current)),
+            Key::History(version) => self.history.change(version).map(encode),
         }
     }
 
@@ -110,12 +114,13 @@ impl State {
                 if is_halted {
                     self.halted.insert(app.id.clone());
                 }
+                self.service_ports.add(&app);
                 self.apps.insert(app.id.clone(), app);
             }
             "groups" => {
                 let GroupRecord { id, group, versions } = decode(record)?;
                 self.groups.insert(id.clone(), group);
-                self.group_versions.insert(id, versions);
+                self.history.restore_versions(id, versions);
             }
             "tasks" => {
                 let record: TasksRecord<Task> = decode(record)?;
@@ -134,6 +139,19 @@ impl State {
                 let mut deployment: Deployment = decode(record)?;
                 deployment.begin();
                 self.deployments.insert(deployment);
+            }
+            // Marathon can do without these two, so one that is unreadable or left over is removed.
+            "steps" => {
+                let version = name.trim_start_matches("steps/");
+                if !decode(record).is_ok_and(|step| self.deployments.resume(version, step)) {
+                    self.effects.changed.insert(Key::Step(version.to_owned()));
+                }
+            }
+            "history" => {
+                if decode(record).map(|undo| self.history.insert(undo)).is_err() {
+                    let version = name.trim_start_matches("history/");
+                    self.effects.changed.insert(Key::History(version.to_owned()));
+                }
             }
             _ => return Err("it belongs to nothing that is known".to_owned()),
         }

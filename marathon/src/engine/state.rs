@@ -11,10 +11,12 @@ use rand::rngs::StdRng;
 use super::backoff::Backoff;
 use super::deployment::{Deployment, Deployments};
 use super::effects::Effects;
+use super::history::History;
 use super::queue::Queue;
+use super::service_ports::ServicePorts;
 use super::task::{Task, TaskFailure};
 use super::tasks::Tasks;
-use super::tree::{Group, RootGroup};
+use super::tree::{self, Group};
 
 /// The settings that matter for decisions.
 #[derive(Debug, Clone, Copy)]
@@ -38,8 +40,9 @@ pub struct State {
     pub apps: BTreeMap<String, Shared<App>>,
     /// Groups by id, with the root.
     pub groups: BTreeMap<String, Group>,
-    /// The last versions of each group, the newest first.
-    pub(super) group_versions: BTreeMap<String, Vec<String>>,
+    /// Their earlier versions.
+    pub history: History,
+    pub(super) service_ports: ServicePorts,
     pub tasks: Tasks,
     /// Deployments that are not complete yet.
     pub deployments: Deployments,
@@ -81,8 +84,9 @@ impl State {
             now: Timestamp::default(),
             framework: None,
             apps: BTreeMap::new(),
-            groups: RootGroup::empty().groups,
-            group_versions: BTreeMap::new(),
+            groups: tree::only_root(),
+            history: History::default(),
+            service_ports: ServicePorts::default(),
             tasks: Tasks::default(),
             deployments: Deployments::default(),
             halted: BTreeSet::new(),
@@ -104,13 +108,6 @@ impl State {
         }
     }
 
-    pub fn root(&self) -> RootGroup {
-        RootGroup {
-            groups: self.groups.clone(),
-            apps: self.apps.clone(),
-        }
-    }
-
     /// The version of the last change, which is that of the root group. No two changes have the same, and each has a newer one.
     pub fn version(&self) -> &str {
         self.groups.get("/").map_or("", |root| root.version.as_str())
@@ -119,11 +116,6 @@ impl State {
     /// The tasks of one app.
     pub fn tasks_of(&self, app: &str) -> Vec<&Task> {
         self.tasks.of(app).collect()
-    }
-
-    /// The last versions of a group, the newest first.
-    pub fn group_versions(&self, id: &str) -> &[String] {
-        self.group_versions.get(id).map(Vec::as_slice).unwrap_or_default()
     }
 
     /// How many tasks of an app are still to be launched.

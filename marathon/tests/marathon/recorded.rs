@@ -57,10 +57,6 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "fits nowhere 15/body",
         "a deployment that was given up leaves no second instance behind",
     ),
-    (
-        "groups 5/body",
-        "a dry run tells what the deployment does, which is a restart",
-    ),
     ("pods 1/", PODS),
     ("pods 2/", PODS),
     ("pods 3/", PODS),

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use self::mesos::Agent;
 use super::{Rules, State};
-use crate::engine::tree::RootGroup;
+use crate::engine::draft::Draft;
 
 const APPS: [&str; 4] = ["/a", "/b/c", "/b/d", "/e"];
 const AGENTS: usize = 3;
@@ -171,11 +171,11 @@ impl World {
         let id = APPS[self.random.random_range(0..APPS.len())];
         let (kind, instances) = (self.random.random_range(0..9), self.random.random_range(0..5));
         let force = self.random.random_bool(0.3);
-        let change = |root: &mut RootGroup| {
-            match (kind, root.apps.get_mut(id)) {
-                (0, Some(_)) => drop(root.apps.remove(id)),
-                (1 | 2, Some(app)) => app.instances = instances,
-                (3, Some(app)) => app.version_info.last_config_change_at.clear(),
+        let change = |draft: &mut Draft<'_>| {
+            match (kind, draft.app(id)) {
+                (0, Some(_)) => drop(draft.remove_app(id)),
+                (1 | 2, Some(_)) => drop(draft.scale_app(id, |_| instances)),
+                (3, Some(_)) => drop(draft.restart_app(id)),
                 _ => {
                     let check = json!([{"protocol": "TCP", "intervalSeconds": 1}]);
                     let definition = json!({
@@ -189,7 +189,7 @@ impl World {
                         "dependencies": if id == "/b/d" { json!(["/a"]) } else { json!([]) },
                         "upgradeStrategy": {"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0.5},
                     });
-                    root.put_app(App::read(None, Some(id), &definition)?)?;
+                    draft.put_app(App::read(None, Some(id), &definition)?)?;
                 }
             }
             Ok(())
