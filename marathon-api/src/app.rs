@@ -5,68 +5,100 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::constraint::{self, Constraint};
-use super::definition::{
-    self, CheckProtocol, Container, ContainerKind, Docker, Fetch, HealthCheck, KillSelection, Labels,
-    Network, NetworkMode, PortDefinition, PortMapping, PortProtocol, ReadinessCheck, UnreachableStrategy,
-    UpgradeStrategy, VersionInfo, is_default,
+use crate::constraint::Constraint;
+use crate::definition::{
+    Container, ContainerKind, Docker, Fetch, HealthCheck, KillSelection, Labels, Network, NetworkMode,
+    PortDefinition, PortProtocol, ReadinessCheck, ResourceLimits, UnreachableStrategy, UpgradeStrategy,
+    VersionInfo, is_default,
 };
-use super::error::{ValidationError, Violation};
-use super::shared::Shared;
-use super::{id, legacy, schema, support};
+use crate::shared::Shared;
 
+/// An app, as the API shows it and as it is stored.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct App {
+    /// The absolute id, such as `/shop/web`.
     pub id: String,
+    /// The roles whose resources the tasks can use.
     #[serde(skip_serializing_if = "is_default")]
     pub accepted_resource_roles: Option<Vec<String>>,
+    /// The program and its arguments, as an alternative to `cmd`.
     #[serde(skip_serializing_if = "is_default")]
     pub args: Vec<String>,
+    /// The factor by which the launch delay grows with each failure.
     pub backoff_factor: f64,
+    /// The launch delay after the first failure.
     pub backoff_seconds: u64,
+    /// A command for the shell.
     #[serde(skip_serializing_if = "is_default")]
     pub cmd: Option<String>,
+    /// The rules for placing tasks on agents.
     #[serde(skip_serializing_if = "is_default")]
     pub constraints: Vec<Constraint>,
+    /// The image, the volumes and the port mappings.
     #[serde(skip_serializing_if = "is_default")]
     pub container: Option<Container>,
+    /// The CPUs of each task.
     pub cpus: f64,
+    /// The absolute ids of the apps and groups that are deployed first.
     #[serde(skip_serializing_if = "is_default")]
     pub dependencies: Vec<String>,
+    /// The disk space of each task, in MiB.
     pub disk: f64,
+    /// The environment variables.
     #[serde(skip_serializing_if = "is_default")]
     pub env: BTreeMap<String, String>,
+    /// Empty or `//cmd`, which both mean the command executor of Mesos.
     pub executor: String,
+    /// The files that Mesos puts into the sandbox.
     #[serde(skip_serializing_if = "is_default")]
     pub fetch: Vec<Fetch>,
+    /// Always 0.
     pub gpus: u32,
+    /// The checks that a task must pass to be healthy.
     #[serde(skip_serializing_if = "is_default")]
     pub health_checks: Shared<Vec<HealthCheck>>,
+    /// The number of tasks.
     pub instances: i32,
+    /// Which tasks are killed first.
     pub kill_selection: KillSelection,
+    /// The labels of the app and of its tasks.
     pub labels: Labels,
+    /// The upper bound of the launch delay.
     pub max_launch_delay_seconds: u64,
+    /// The memory of each task, in MiB.
     pub mem: f64,
+    /// The networks that the tasks join.
     pub networks: Vec<Network>,
     /// Only on the host's network. Otherwise the container has port mappings.
     #[serde(skip_serializing_if = "is_default")]
     pub port_definitions: Option<Vec<PortDefinition>>,
+    /// At most one check, for which a deployment waits.
     #[serde(skip_serializing_if = "is_default")]
     pub readiness_checks: Vec<ReadinessCheck>,
+    /// Whether the port definitions name host ports, and not only service ports.
     pub require_ports: bool,
+    /// How far a task can exceed `cpus` and `mem`.
     #[serde(skip_serializing_if = "is_default")]
-    pub resource_limits: Option<Value>,
+    pub resource_limits: Option<ResourceLimits>,
+    /// Always `*`.
     pub role: String,
+    /// The time between SIGTERM and SIGKILL.
     #[serde(skip_serializing_if = "is_default")]
     pub task_kill_grace_period_seconds: Option<u64>,
+    /// Whether the tasks get a terminal.
     #[serde(skip_serializing_if = "is_default")]
     pub tty: Option<bool>,
+    /// How long Marathon waits for the tasks of an unreachable agent.
     pub unreachable_strategy: UnreachableStrategy,
+    /// How many tasks can be missing or surplus during an upgrade.
     pub upgrade_strategy: UpgradeStrategy,
+    /// The user that runs the tasks.
     #[serde(skip_serializing_if = "is_default")]
     pub user: Option<String>,
+    /// The time of the last change.
     pub version: String,
+    /// The times of the last changes, by kind.
     #[serde(skip_serializing_if = "is_default")]
     pub version_info: VersionInfo,
 }
@@ -115,8 +147,11 @@ impl Default for App {
 /// A port of an app, however it is declared.
 #[derive(Debug, Clone, Copy)]
 pub struct Port<'a> {
+    /// The name, which is unique within the app.
     pub name: Option<&'a str>,
+    /// TCP, UDP or both.
     pub protocol: PortProtocol,
+    /// Labels for service discovery.
     pub labels: &'a Labels,
     /// The port inside of the container's own network. 0 is the same as on the host.
     pub container: Option<u16>,
@@ -127,46 +162,6 @@ pub struct Port<'a> {
 }
 
 impl App {
-    /// Reads a new app, or an update of the `present` one, which replaces only the fields that it contains. `id` takes
-    /// the place of the one in the body.
-    pub fn read(present: Option<&Self>, id: Option<&str>, update: &Value) -> Result<Self, ValidationError> {
-        let mut update = definition::without_nulls(update.clone());
-        if let (Some(id), Some(fields)) = (id, update.as_object_mut()) {
-            fields.insert("id".to_owned(), json!(id));
-        }
-        schema::APP.check(&update)?;
-        let id = id::read_id("/", &update)?;
-        if id == "/" {
-            ValidationError::unless_valid(&[
-                Violation::new("/id", "Path must contain at least one path element"),
-                Violation::new("/", "must not be root"),
-            ])?;
-        }
-        support::check_support(&update)?;
-        constraint::check_all(&update)?;
-        legacy::replace(&mut update)?;
-        let mut whole = json!(present.cloned().unwrap_or_default());
-        let fields = update.as_object_mut().map(std::mem::take).unwrap_or_default();
-        for (name, value) in fields {
-            // These are not up to the client.
-            if !matches!(name.as_str(), "id" | "version" | "versionInfo") {
-                whole[name] = value;
-            }
-        }
-        let mut app: Self = definition::read(whole)?;
-        app.id = id;
-        for dependency in &mut app.dependencies {
-            *dependency = id::resolve("/", dependency);
-        }
-        for check in app.health_checks.iter_mut() {
-            if matches!(check.protocol, CheckProtocol::Http | CheckProtocol::Https) {
-                check.ignore_http1xx.get_or_insert(false);
-            }
-        }
-        app.complete_ports();
-        Ok(app)
-    }
-
     /// The template of apps that have no port by default.
     pub fn without_ports() -> Self {
         Self {
@@ -175,64 +170,24 @@ impl App {
         }
     }
 
-    /// Gives the app the network and the ports that follow from what it says.
-    fn complete_ports(&mut self) {
-        if self.networks.is_empty() {
-            self.networks.push(Network {
-                mode: NetworkMode::Host,
-                ..Network::default()
-            });
-        }
-        let name = || Some("default".to_owned());
-        let defined = self.port_definitions.take();
-        if self.is_on_host_network() {
-            if let Some(container) = &mut self.container {
-                container.port_mappings = None;
-            }
-            let default = || {
-                vec![PortDefinition {
-                    name: name(),
-                    ..PortDefinition::default()
-                }]
-            };
-            self.port_definitions = Some(defined.unwrap_or_else(default));
-            return;
-        }
-        self.require_ports = false;
-        let is_bridge = self
-            .networks
-            .iter()
-            .any(|network| network.mode == NetworkMode::Bridge);
-        let container = self.container.get_or_insert_with(|| Container {
-            kind: ContainerKind::Mesos,
-            ..Container::default()
-        });
-        let mappings = container.port_mappings.get_or_insert_with(|| {
-            vec![PortMapping {
-                name: name(),
-                ..PortMapping::default()
-            }]
-        });
-        // In earlier versions, `ports` said how many there are.
-        let count = mappings.len().max(defined.map_or(0, |defined| defined.len()));
-        mappings.resize_with(count, PortMapping::default);
-        if is_bridge {
-            for mapping in mappings {
-                mapping.host_port.get_or_insert(0);
-            }
-        }
-    }
-
+    /// Whether the tasks share the network of their agent.
     pub fn is_on_host_network(&self) -> bool {
         self.networks
             .iter()
             .all(|network| network.mode == NetworkMode::Host)
     }
 
+    /// The Docker image with its options, for either containerizer.
     pub fn docker(&self) -> Option<&Docker> {
         self.container.as_ref()?.docker.as_ref()
     }
 
+    /// The containerizer that the definition names.
+    pub fn container_kind(&self) -> Option<ContainerKind> {
+        self.container.as_ref().map(|container| container.kind)
+    }
+
+    /// The port mappings or port definitions, in their order.
     pub fn ports(&self) -> Vec<Port<'_>> {
         let container = self.container.as_ref();
         let mappings = container.and_then(|container| container.port_mappings.as_ref());
@@ -255,11 +210,12 @@ impl App {
         mappings.chain(definitions).collect()
     }
 
+    /// The service port of each port.
     pub fn service_ports(&self) -> Vec<u16> {
         self.ports().iter().map(|port| port.service).collect()
     }
 
-    /// The host ports that each task needs. 0 means any free port.
+    /// The host ports that each task needs. 0 means any free port. A fixed one can occur twice, for TCP and for UDP.
     pub fn host_ports(&self) -> Vec<u16> {
         self.ports().iter().filter_map(|port| port.host).collect()
     }

@@ -1,44 +1,68 @@
 //! Constraints, which say on which agents an app's tasks can run.
 
-use std::sync::OnceLock;
-
-use regex::Regex;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use super::error::ValidationError;
+use crate::pattern;
 
 /// What a constraint demands of its field.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Operator {
+    /// No two tasks have the same value.
     Unique,
+    /// All tasks have the same value, or the given one.
     Cluster,
+    /// The tasks are spread evenly over the values.
     GroupBy,
+    /// The value matches a regular expression.
     Like,
+    /// The value does not match a regular expression.
     Unlike,
+    /// At most so many tasks have the same value.
     MaxPer,
+    /// The value is the given one.
     Is,
 }
 
-const OPERATORS: [(&str, Operator); 7] = [
-    ("UNIQUE", Operator::Unique),
-    ("CLUSTER", Operator::Cluster),
-    ("GROUP_BY", Operator::GroupBy),
-    ("LIKE", Operator::Like),
-    ("UNLIKE", Operator::Unlike),
-    ("MAX_PER", Operator::MaxPer),
-    ("IS", Operator::Is),
-];
+impl Operator {
+    const ALL: [Self; 7] = [
+        Self::Unique,
+        Self::Cluster,
+        Self::GroupBy,
+        Self::Like,
+        Self::Unlike,
+        Self::MaxPer,
+        Self::Is,
+    ];
+
+    /// The name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Unique => "UNIQUE",
+            Self::Cluster => "CLUSTER",
+            Self::GroupBy => "GROUP_BY",
+            Self::Like => "LIKE",
+            Self::Unlike => "UNLIKE",
+            Self::MaxPer => "MAX_PER",
+            Self::Is => "IS",
+        }
+    }
+
+    /// The operator with this name, in any letter case.
+    pub fn from_name(name: &str) -> Option<Self> {
+        let mut operators = Self::ALL.into_iter();
+        operators.find(|operator| operator.name().eq_ignore_ascii_case(name))
+    }
+}
 
 /// `[field, operator]` or `[field, operator, value]`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Vec<String>", into = "Vec<String>")]
 pub struct Constraint {
+    /// The name of an agent's attribute, or one such as `hostname`.
     pub field: String,
+    /// What is demanded of it.
     pub operator: Operator,
     value: Option<String>,
-    /// The value as a regular expression. It is compiled at its first use.
-    pattern: OnceLock<Option<Regex>>,
 }
 
 impl Constraint {
@@ -52,35 +76,35 @@ impl Constraint {
         self.value()?.parse().ok()
     }
 
-    /// Whether the value, as a regular expression, matches the whole text.
+    /// Whether the value, as a regular expression, matches the whole text. If that takes too long to decide, the result is the one that
+    /// rules the agent out.
     pub fn matches(&self, text: &str) -> bool {
-        let compile = || Regex::new(&format!("^(?:{})$", self.value()?)).ok();
-        let pattern = self.pattern.get_or_init(compile).as_ref();
-        pattern.is_some_and(|pattern| pattern.is_match(text))
+        self.value()
+            .is_some_and(|source| pattern::matches(source, text).unwrap_or(self.operator == Operator::Unlike))
     }
 
-    fn check(&self) -> Result<(), &'static str> {
-        match (self.operator, self.value.as_deref()) {
-            (Operator::Unique, Some(_)) => Err("UNIQUE does not accept a value"),
+    /// Why a new constraint cannot be like this (`SchedulingValidation.scala`).
+    pub(crate) fn problem(&self) -> Option<String> {
+        let has_number = self.number().is_some_and(|number| i32::try_from(number).is_ok());
+        let is_text = |byte: u8| byte.is_ascii_alphanumeric() || b"_/.-".contains(&byte);
+        let error = match (self.operator, self.value.as_deref()) {
+            _ if self.field.is_empty() => "missing field for constraint declaration",
+            (Operator::Unique, Some(_)) => "UNIQUE does not accept a value",
             (Operator::Like | Operator::Unlike, None | Some("")) => {
-                Err("LIKE and UNLIKE require a non-empty, regular expression value")
+                "LIKE and UNLIKE require a non-empty, regular expression value"
             }
-            (Operator::Like | Operator::Unlike, Some(value)) if Regex::new(value).is_err() => {
-                Err("is not a valid regular expression")
+            (Operator::Like | Operator::Unlike, Some(source)) => return pattern::problem(source),
+            (Operator::MaxPer, _) if !has_number => "MAX_PER requires an integer value",
+            (Operator::GroupBy, Some(_)) if !has_number => {
+                "GROUP BY must define an integer value or else no value at all"
             }
-            (Operator::MaxPer, _) if self.number().is_none() => Err("MAX_PER requires a number as its value"),
-            (Operator::GroupBy, _) if self.value().is_some() && self.number().is_none() => {
-                Err("GROUP_BY accepts only a number as its value")
+            (Operator::Is, None) => "IS requires a value",
+            (Operator::Is, Some(value)) if !value.bytes().all(is_text) => {
+                "IS only supports Mesos text and float values (see http://mesos.apache.org/documentation/latest/attributes-resources/)"
             }
-            (Operator::Is, None) => Err("IS requires a value"),
-            _ => Ok(()),
-        }
-    }
-}
-
-impl PartialEq for Constraint {
-    fn eq(&self, other: &Self) -> bool {
-        (&self.field, self.operator, &self.value) == (&other.field, other.operator, &other.value)
+            _ => return None,
+        };
+        Some(error.to_owned())
     }
 }
 
@@ -91,40 +115,23 @@ impl TryFrom<Vec<String>> for Constraint {
         let mut words = words.into_iter();
         let (Some(field), Some(name), value, None) = (words.next(), words.next(), words.next(), words.next())
         else {
-            return Err("a constraint is [field, operator] or [field, operator, value]");
+            return Err("Each constraint must have either 2 or 3 fields");
         };
-        let (_, operator) = OPERATORS.into_iter().find(|(known, _)| *known == name).ok_or(
+        let operator = Operator::from_name(&name).ok_or(
             "operator must be one of the following UNIQUE, CLUSTER, GROUP_BY, LIKE, MAX_PER, UNLIKE or IS",
         )?;
         Ok(Self {
             field,
             operator,
             value,
-            pattern: OnceLock::new(),
         })
     }
 }
 
 impl From<Constraint> for Vec<String> {
     fn from(constraint: Constraint) -> Self {
-        let names = OPERATORS
-            .into_iter()
-            .filter(|(_, operator)| *operator == constraint.operator);
-        let name = names.map(|(name, _)| name.to_owned());
-        [constraint.field]
-            .into_iter()
-            .chain(name)
-            .chain(constraint.value)
-            .collect()
+        let mut words = vec![constraint.field, constraint.operator.name().to_owned()];
+        words.extend(constraint.value);
+        words
     }
-}
-
-/// Checks the constraints in a request.
-pub(crate) fn check_all(app: &Value) -> Result<(), ValidationError> {
-    for words in app["constraints"].as_array().into_iter().flatten() {
-        let words = Vec::<String>::deserialize(words).unwrap_or_default();
-        let checked = Constraint::try_from(words).and_then(|constraint| constraint.check());
-        checked.map_err(|error| ValidationError::invalid("/constraints", error))?;
-    }
-    Ok(())
 }

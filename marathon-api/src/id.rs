@@ -2,24 +2,51 @@
 
 use serde_json::Value;
 
-use super::error::ValidationError;
-use super::schema;
+use crate::error::{ValidationError, undefined};
+use crate::limits::MAX_ID_BYTES;
 
-/// The longest id of a new app or group. Mesos names folders after tasks, and such a name can have 255 bytes. The id of a task has
-/// up to 65 more than that of its app.
-const MAX_LENGTH: usize = 190;
+/// The last segments of the API's routes. An id that ends with one of them could not be addressed.
+const RESERVED: [&str; 3] = ["restart", "tasks", "versions"];
 
-/// Refuses an absolute id that no new app or group can have. Records and tasks are named after it.
+/// Whether the text has the form of an absolute or relative id: each part between slashes is a name, `..` or empty.
+pub fn is_well_formed(text: &str) -> bool {
+    let mut names = text.split('/');
+    names.all(|name| matches!(name, "" | "..") || is_name(name, b"-."))
+}
+
+/// Whether the text consists of lower-case letters and digits, with any of the `separators` between them.
+pub(crate) fn is_name(text: &str, separators: &[u8]) -> bool {
+    let is_alphanumeric = |byte: &u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+    let bytes = text.as_bytes();
+    bytes.first().is_some_and(is_alphanumeric)
+        && bytes.last().is_some_and(is_alphanumeric)
+        && bytes
+            .iter()
+            .all(|byte| is_alphanumeric(byte) || separators.contains(byte))
+}
+
+/// Rejects an absolute id that no new app or group can have. Records and tasks are named after it.
 pub fn check_new(id: &str) -> Result<(), ValidationError> {
-    if !schema::is_id(id) {
-        let error = "names can only have lower-case letters, digits, hyphens and dots, and begin and end with a letter or a digit";
-        return Err(ValidationError::invalid("/id", error));
+    problem(id).map_or(Ok(()), |error| Err(ValidationError::invalid("/id", &error)))
+}
+
+/// Why no new app or group can have this absolute id.
+pub(crate) fn problem(id: &str) -> Option<String> {
+    let mut names = id.split('/').filter(|name| !name.is_empty());
+    let is_host_name = |name: &str| name.split('.').all(|label| is_name(label, b"-"));
+    if id.len() > MAX_ID_BYTES {
+        Some(format!("has {} bytes, and {MAX_ID_BYTES} are allowed", id.len()))
+    } else if !names.clone().all(is_host_name) {
+        let error = "names can only have lower-case letters, digits, hyphens and dots, and each part between dots must begin and end with a letter or a digit";
+        Some(error.to_owned())
+    } else if names.next_back().is_some_and(|last| RESERVED.contains(&last)) {
+        let reserved = RESERVED.join(", ");
+        Some(format!(
+            "must not end with any of the following reserved keywords: {reserved}, ., .."
+        ))
+    } else {
+        None
     }
-    if id.len() > MAX_LENGTH {
-        let error = format!("has {} bytes, and {MAX_LENGTH} are allowed", id.len());
-        return Err(ValidationError::invalid("/id", &error));
-    }
-    Ok(())
 }
 
 /// The absolute form of `path`. A relative one starts at `base`, which is absolute.
@@ -39,7 +66,7 @@ pub fn resolve(base: &str, path: &str) -> String {
 /// The id that a definition in the group `base` has.
 pub fn read_id(base: &str, definition: &Value) -> Result<String, ValidationError> {
     let id = definition["id"].as_str();
-    let id = id.ok_or_else(|| ValidationError::invalid_json("/id", &schema::missing("id", definition)))?;
+    let id = id.ok_or_else(|| ValidationError::invalid_json("/id", &undefined("id", definition)))?;
     Ok(resolve(base, id))
 }
 
@@ -55,4 +82,28 @@ pub fn parent(id: &str) -> &str {
 pub fn is_below(id: &str, group: &str) -> bool {
     let rest = id.strip_prefix(group.trim_end_matches('/'));
     id != group && rest.is_some_and(|rest| rest.starts_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_id_is_made_of_host_names_and_can_be_addressed() {
+        for valid in ["/", "/a", "/shop/web.v2", "/a--b", "/tasks/worker", "/my-tasks"] {
+            assert_eq!(problem(valid), None, "{valid}");
+        }
+        for invalid in [
+            "/A",
+            "/a_b",
+            "/a-",
+            "/a..b",
+            "/a-.b",
+            "/a/tasks",
+            "/restart",
+            "/a/versions",
+        ] {
+            assert!(check_new(invalid).is_err(), "{invalid}");
+        }
+    }
 }

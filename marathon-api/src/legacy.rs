@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use serde_json::{Map, Value, json};
 
-use super::error::{ValidationError, Violation};
+use crate::error::{ValidationError, Violation};
 
 /// Files that Mesos unpacks, unless `fetch` says otherwise.
 const ARCHIVES: [&str; 7] = [".tgz", ".tar.gz", ".tbz2", ".tar.bz2", ".txz", ".tar.xz", ".zip"];
@@ -13,7 +13,40 @@ fn list<'a>(value: &'a Value, field: &str) -> &'a [Value] {
     value[field].as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
-/// Refuses fields that contradict each other.
+fn discovery_ports(app: &Value) -> &[Value] {
+    list(&app["ipAddress"]["discovery"], "ports")
+}
+
+fn violations<const N: usize>(rules: [(bool, &str, &str); N]) -> Vec<Violation> {
+    let broken = rules.into_iter().filter(|(is_broken, ..)| *is_broken);
+    broken
+        .map(|(_, path, error)| Violation::new(path, error))
+        .collect()
+}
+
+/// The older fields that the original does not allow in this place, although their meaning is clear.
+pub fn misplaced(app: &Value) -> Vec<Violation> {
+    let (docker, is_mesos) = (&app["container"]["docker"], app["container"]["type"] == "MESOS");
+    violations([
+        (
+            is_mesos && docker["network"].is_string(),
+            "/container/docker/network",
+            "must be empty",
+        ),
+        (
+            is_mesos && !list(docker, "portMappings").is_empty(),
+            "/container/docker/portMappings",
+            "must be empty",
+        ),
+        (
+            app["ipAddress"].is_object() && !list(app, "portDefinitions").is_empty(),
+            "/",
+            "cannot specify both an IP address and port",
+        ),
+    ])
+}
+
+/// Rejects fields that contradict each other.
 fn check(app: &Value) -> Result<(), ValidationError> {
     let (docker, container) = (&app["container"]["docker"], &app["container"]);
     let is_given = |field: &str| !app[field].is_null();
@@ -45,12 +78,12 @@ fn check(app: &Value) -> Result<(), ValidationError> {
             "cannot specify both an IP address and port",
         ),
         (
-            is_given("ipAddress") && is_given("networks"),
+            is_given("ipAddress") && !list(app, "networks").is_empty(),
             "/",
             "must not specify both networks and ipAddress",
         ),
         (
-            docker["network"].is_string() && is_given("networks"),
+            docker["network"].is_string() && !list(app, "networks").is_empty(),
             "/",
             "must not specify both container.docker.network and networks",
         ),
@@ -60,16 +93,22 @@ fn check(app: &Value) -> Result<(), ValidationError> {
             "cannot specify both portMappings and docker.portMappings",
         ),
         (
+            !discovery_ports(app).is_empty() && container.is_object() && container["type"] != "MESOS",
+            "/ipAddress",
+            "ipAddress/discovery is not allowed for Docker containers",
+        ),
+        (
+            !discovery_ports(app).is_empty() && !list(container, "portMappings").is_empty(),
+            "/",
+            "container.portMappings and ipAddress.discovery.ports must not both be set",
+        ),
+        (
             docker["network"] == "NONE",
             "/container/docker/network",
             "unsupported docker network type NONE",
         ),
     ];
-    let wrong = rules.into_iter().filter(|(is_wrong, ..)| *is_wrong);
-    let wrong: Vec<Violation> = wrong
-        .map(|(_, path, error)| Violation::new(path, error))
-        .collect();
-    ValidationError::unless_valid(&wrong)
+    ValidationError::unless_valid(&violations(rules))
 }
 
 /// Replaces what is out of date in an app, or in an update of one.
@@ -83,21 +122,8 @@ pub fn replace(app: &mut Value) -> Result<(), ValidationError> {
         json!({"uri": uri, "extract": uri.as_str().is_some_and(is_archive)})
     };
     replace_short_form(fields, "uris", "fetch", file);
-    let has_definitions = fields.contains_key("portDefinitions");
     replace_short_form(fields, "ports", "portDefinitions", |port| json!({"port": port}));
     replace_networks(fields);
-
-    let mappings = fields
-        .get("container")
-        .map(|container| list(container, "portMappings"));
-    if has_definitions || mappings.is_some_and(|mappings| !mappings.is_empty()) {
-        let checks = fields.get_mut("healthChecks").and_then(Value::as_array_mut);
-        for check in checks.into_iter().flatten() {
-            if check["protocol"] != "COMMAND" && check["port"].is_null() && check["portIndex"].is_null() {
-                check["portIndex"] = json!(0);
-            }
-        }
-    }
     Ok(())
 }
 
@@ -120,17 +146,24 @@ fn replace_short_form(
 /// Moves the network and the port mappings of a Docker container to where they are today.
 fn replace_networks(fields: &mut Map<String, Value>) {
     let address = fields.remove("ipAddress");
-    if address.is_some() {
-        fields
+    if let Some(address) = &address {
+        let container = fields
             .entry("container")
             .or_insert_with(|| json!({"type": "MESOS"}));
+        let ports = list(&address["discovery"], "ports");
+        if !ports.is_empty() {
+            container["portMappings"] = ports.iter().map(discovery_mapping).collect();
+        }
     }
     let container = fields.get_mut("container").and_then(Value::as_object_mut);
     let docker = container.and_then(|container| {
         let docker = container.get_mut("docker")?.as_object_mut()?;
         let (network, mappings) = (docker.remove("network"), docker.remove("portMappings"));
         if let Some(mappings) = mappings {
-            container.insert("portMappings".to_owned(), mappings);
+            let present = container.entry("portMappings").or_insert_with(|| json!([]));
+            if *present == json!([]) {
+                *present = mappings;
+            }
         }
         network
     });
@@ -148,6 +181,15 @@ fn replace_networks(fields: &mut Map<String, Value>) {
         }
     }
     fields.insert("networks".to_owned(), json!([network]));
+}
+
+/// A port of `ipAddress.discovery` is a port mapping without a host port.
+fn discovery_mapping(port: &Value) -> Value {
+    let mut mapping = port.clone();
+    if let Some(number) = mapping.as_object_mut().and_then(|fields| fields.remove("number")) {
+        mapping["containerPort"] = number;
+    }
+    mapping
 }
 
 #[cfg(test)]
@@ -169,9 +211,22 @@ mod tests {
                 json!({"fetch": [{"uri": "a", "cache": true}], "portDefinitions": [{"port": 1, "name": "web"}]}),
             ),
             (
-                json!({"container": {"docker": {"network": "BRIDGE", "portMappings": mapping}}, "healthChecks": [{}]}),
-                json!({"container": {"docker": {}, "portMappings": mapping}, "healthChecks": [{"portIndex": 0}],
+                json!({"container": {"docker": {"network": "BRIDGE", "portMappings": mapping}}}),
+                json!({"container": {"docker": {}, "portMappings": mapping},
                     "networks": [{"mode": "container/bridge"}]}),
+            ),
+            (
+                json!({"networks": [], "container": {"docker": {"network": "HOST"}}}),
+                json!({"networks": [{"mode": "host"}], "container": {"docker": {}}}),
+            ),
+            (
+                json!({"container": {"docker": {"portMappings": []}, "portMappings": mapping}}),
+                json!({"container": {"docker": {}, "portMappings": mapping}}),
+            ),
+            (
+                json!({"ipAddress": {"discovery": {"ports": [{"number": 80, "name": "web"}]}}}),
+                json!({"container": {"type": "MESOS", "portMappings": [{"containerPort": 80, "name": "web"}]},
+                    "networks": [{"mode": "container"}]}),
             ),
             (
                 json!({"ipAddress": {"networkName": "n", "groups": []}}),
@@ -186,7 +241,7 @@ mod tests {
             json!({"uris": ["a"], "fetch": [{"uri": "b"}]}),
             json!({"ports": [1, 1]}),
             json!({"ports": [1], "portDefinitions": []}),
-            json!({"networks": [], "container": {"docker": {"network": "HOST"}}}),
+            json!({"networks": [{}], "container": {"docker": {"network": "HOST"}}}),
         ] {
             assert!(replace(&mut wrong.clone()).is_err(), "{wrong}");
         }

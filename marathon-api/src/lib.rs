@@ -1,7 +1,14 @@
-//! The model of a Marathon app, as the REST API of Marathon 1.11 has it: types, ids, defaults, rules and the forms of earlier versions.
+//! The model of a Marathon app, as in the REST API of Marathon 1.11: types, ids, defaults, rules and the forms of earlier versions.
 //! It does no I/O.
-
-#![allow(missing_docs)]
+//!
+//! A request becomes an app in three steps:
+//!
+//! 1. The [`schema`] rejects unsupported features and JSON of the wrong shape.
+//! 2. [`app::App::read`] or [`app::App::replace`] converts older forms, and fills in defaults.
+//! 3. [`validate::check_app`] applies the rules, except for those that the stored app breaks already.
+//!
+//! The serde form of an app is both what the API shows and what is stored. Deserializing applies no rules, so that an app stays readable
+//! when they become stricter. For the same reason, a new rule belongs in [`validate`] and not in the schema.
 
 pub mod app;
 pub mod constraint;
@@ -9,6 +16,10 @@ pub mod definition;
 pub mod error;
 pub mod id;
 mod legacy;
+pub mod limits;
+mod normalize;
+mod pattern;
+mod request;
 pub mod schema;
 pub mod selector;
 pub mod shared;

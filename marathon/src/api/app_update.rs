@@ -68,6 +68,7 @@ impl Update {
 
     /// The updates in a list. Several for one app become one, so each app is read only once.
     pub fn list(body: Value, mode: Mode) -> Result<Vec<Self>, ApiError> {
+        schema::APPS.check(&body)?;
         let Value::Array(bodies) = body else {
             return Err(ValidationError::invalid_json("/", "error.expected.jsarray").into());
         };
@@ -80,7 +81,7 @@ impl Update {
         }
         let (mut updates, mut places) = (Vec::<Self>::new(), BTreeMap::new());
         for (index, body) in bodies.into_iter().enumerate() {
-            let id = schema::APP.check(&body).and_then(|()| id::read_id("/", &body));
+            let id = id::read_id("/", &body);
             let id = id.map_err(|error| error.within(&format!("({index})")))?;
             match places.entry(id.clone()) {
                 Entry::Occupied(place) => {
@@ -127,10 +128,7 @@ impl Update {
         let app = match (self.mode, present) {
             (Mode::Patch, None) => return Err(ApiError::unknown_app(&self.id)),
             (Mode::Replace, Some(present)) => {
-                let app = App {
-                    version_info: present.version_info.clone(),
-                    ..App::read(None, id, &self.body)?
-                };
+                let app = App::replace(Some(present), id, &self.body)?;
                 self.keep_without_ports(app, present)
             }
             (_, Some(present)) => App::read(Some(present), id, &self.body)?,
@@ -138,7 +136,7 @@ impl Update {
             (Mode::Merge, None) if self.is_listed => App::read(Some(&App::without_ports()), id, &self.body)?,
             (_, None) => App::read(None, id, &self.body)?,
         };
-        check_app(&app)?;
+        check_app(&app, present)?;
         Ok(Outcome::Definition(Box::new(app)))
     }
 

@@ -102,7 +102,7 @@ impl ApiRequest {
 
     async fn create_app(&self) -> ApiResult {
         let mut app = App::read(None, None, &self.json()?)?;
-        check_app(&app)?;
+        check_app(&app, None)?;
         let mut state = self.leader.state.lock().await;
         if state.apps.contains_key(&app.id) {
             let message = format!("An app with id [{}] already exists.", app.id);

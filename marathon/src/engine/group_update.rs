@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::error::ValidationError;
 use mesoscloud_marathon_api::id;
-use mesoscloud_marathon_api::validate::check_app;
+use mesoscloud_marathon_api::validate::{check_app, check_scaling};
 use serde_json::Value;
 
 use super::draft::Draft;
@@ -79,24 +79,23 @@ impl Draft<'_> {
             let absolute = paths.map(|path| id::resolve(id::parent(id), path)).collect();
             definition.to_mut()["dependencies"] = absolute;
         }
-        let app = App::read(None, Some(id), &definition)?;
-        check_app(&app)?;
+        let app = App::replace(self.app(id), Some(id), &definition)?;
+        check_app(&app, self.app(id))?;
         self.put_app(app)
     }
 
     fn scale_group(&mut self, id: &str, factor: f64) -> Result<(), ValidationError> {
         for id in self.apps.below(id).map(str::to_owned).collect::<Vec<_>>() {
-            let instances = self.app(&id).map_or(0, |app| app.instances);
-            let instances = (f64::from(instances) * factor).ceil();
+            let Some(present) = self.app(&id) else { continue };
+            let instances = (f64::from(present.instances) * factor).ceil();
             if instances > f64::from(i32::MAX) {
                 let error = format!("would give {id} more than {} instances", i32::MAX);
                 return Err(ValidationError::invalid("/scaleBy", &error));
             }
             #[allow(clippy::cast_possible_truncation)] // It is a whole number, and not too large.
-            self.scale_app(&id, |_| instances as i32);
-            if let Some(app) = self.app(&id) {
-                check_app(app).map_err(|error| error.within(&format!("/scaleBy({id})")))?;
-            }
+            let instances = instances as i32;
+            check_scaling(present, instances).map_err(|error| error.within(&format!("/scaleBy({id})")))?;
+            self.scale_app(&id, |_| instances);
         }
         Ok(())
     }
