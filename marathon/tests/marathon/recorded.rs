@@ -5,7 +5,7 @@
 //! apps. Objects there that are `like` a template in the first line only have what differs from it. `answered` are the
 //! headers of an answer that is not plain JSON. `save` keeps a part of an answer for later requests, `until` repeats a request
 //! until a part of the answer has a value and the answer is `without` a text, and `only` is the part of the answer that was
-//! kept.
+//! kept, or a list of parts. Of an error without an `answer`, the body is not compared.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -59,6 +59,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "fits nowhere 15/body",
         "a deployment that was given up leaves no second instance behind",
     ),
+    ("more forms 8/", "an app cannot join several networks"),
+    ("more forms 24/", "an app cannot have its own executor"),
+    ("more forms 25/", "`check` is not supported"),
+    ("more forms 32/", "`linuxInfo` is not supported"),
     ("pods 1/", PODS),
     ("pods 2/", PODS),
     ("pods 3/", PODS),
@@ -188,12 +192,20 @@ fn expand(value: Value, templates: &Value) -> Value {
     }
 }
 
-fn at<'a>(value: &'a Value, path: &str) -> &'a Value {
-    let path = match path {
-        "" => String::new(),
-        path => format!("/{}", path.replace('.', "/")),
-    };
-    value.pointer(&path).unwrap_or(&Value::Null)
+/// The part of a value at a path such as `apps.0.id`. `*` stands for every item of a list, in any order, and `#` for their number.
+fn at(value: &Value, path: &str) -> Value {
+    let (key, rest) = path.split_once('.').unwrap_or((path, ""));
+    match (key, value.as_array()) {
+        ("", _) => value.clone(),
+        ("#", Some(items)) => json!(items.len()),
+        ("*", Some(items)) => {
+            let mut parts: Vec<Value> = items.iter().map(|item| at(item, rest)).collect();
+            parts.sort_by_key(Value::to_string);
+            json!(parts)
+        }
+        (index, Some(_)) => at(&value[index.parse::<usize>().unwrap()], rest),
+        (name, None) => at(&value[name], rest),
+    }
 }
 
 /// Whether an answer is the one for which a request is repeated.
@@ -203,7 +215,9 @@ fn is_awaited(until: &Value, body: &str) -> bool {
     }
     let answer = serde_json::from_str(body).unwrap_or(Value::Null);
     let value = at(&answer, until["path"].as_str().unwrap());
-    until.get("is").map_or(!value.is_null(), |wanted| wanted == value)
+    until
+        .get("is")
+        .map_or(!value.is_null(), |wanted| *wanted == value)
 }
 
 struct Replay {
@@ -287,12 +301,20 @@ impl Replay {
             self.saved
                 .insert(name.clone(), value.as_str().unwrap_or_default().to_owned());
         }
-        let answer = at(&answer, line["only"].as_str().unwrap_or_default()).clone();
+        let answer = match &line["only"] {
+            _ if line.get("answer").is_none() => Value::Null,
+            Value::Array(paths) => {
+                let paths = paths.iter().filter_map(Value::as_str);
+                paths.map(|path| (path, at(&answer, path))).collect()
+            }
+            path => at(&answer, path.as_str().unwrap_or_default()),
+        };
+        let expected: Value = serde_json::from_str(&self.fill(&line["answer"].to_string())).unwrap();
         let plain = json!({"content-type": "application/json"});
         let mut answered = line.get("answered").unwrap_or(&plain).clone();
         answered["x-marathon-leader"] = json!("http://<marathon-1>");
         answered["cache-control"] = json!("no-cache, no-store, must-revalidate");
-        let recorded = json!({"status": line["status"], "headers": answered, "body": line["answer"]});
+        let recorded = json!({"status": line["status"], "headers": answered, "body": expected});
         let headers = HEADERS.into_iter();
         let headers: Map<String, Value> = headers
             .filter_map(|name| Some((name.to_owned(), json!(reply.header(name)?))))
