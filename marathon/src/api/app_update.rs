@@ -5,17 +5,15 @@ use std::collections::btree_map::Entry;
 
 use axum::http::StatusCode;
 use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::error::ValidationError;
+use mesoscloud_marathon_api::error::{ValidationError, excerpt};
 use mesoscloud_marathon_api::time::Timestamp;
 use mesoscloud_marathon_api::validate::check_app;
 use mesoscloud_marathon_api::{id, schema};
 use serde_json::Value;
 
 use super::parameters::Parameters;
+use crate::engine::draft::MAX_PER_REQUEST;
 use crate::error::ApiError;
-
-/// How many apps one request can change.
-const MAX_UPDATES: usize = 10_000;
 
 /// How a request treats the app that is there, or its absence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,17 +66,15 @@ impl Update {
 
     /// The updates in a list. Several for one app become one, so each app is read only once.
     pub fn list(body: Value, mode: Mode) -> Result<Vec<Self>, ApiError> {
+        let count = body.as_array().map_or(0, Vec::len);
+        if count > MAX_PER_REQUEST {
+            let error = format!("the list has {count} apps, but can have at most {MAX_PER_REQUEST}");
+            return Err(ApiError::invalid("/", &error));
+        }
         schema::APPS.check(&body)?;
         let Value::Array(bodies) = body else {
             return Err(ValidationError::invalid_json("/", "error.expected.jsarray").into());
         };
-        if bodies.len() > MAX_UPDATES {
-            let error = format!(
-                "the list has {} apps, but can have at most {MAX_UPDATES}",
-                bodies.len()
-            );
-            return Err(ApiError::invalid("/", &error));
-        }
         let (mut updates, mut places) = (Vec::<Self>::new(), BTreeMap::new());
         for (index, body) in bodies.into_iter().enumerate() {
             let id = id::read_id("/", &body);
@@ -159,7 +155,10 @@ impl Update {
 /// A version in the notation in which Marathon writes it.
 pub fn read_version(text: &str) -> Result<String, ApiError> {
     let time: Timestamp = text.parse().map_err(|_| {
-        let message = format!("Invalid timestamp provided '{text}'. Expecting ISO-8601 datetime string.");
+        let message = format!(
+            "Invalid timestamp provided '{}'. Expecting ISO-8601 datetime string.",
+            excerpt(text)
+        );
         ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     })?;
     Ok(time.to_string())

@@ -18,10 +18,14 @@ use super::request::{ApiRequest, ApiResult, deployed, listed, ok, wrong_method};
 use super::tasks::{self, Kill};
 use super::views::{AppView, Embed};
 use crate::engine::State;
-use crate::engine::deployment::Deployment;
+use crate::engine::deployment::{Deployment, MAX_CHANGED_BYTES};
 use crate::engine::draft::Draft;
+use crate::engine::size::json_size;
+use crate::engine::tree::below;
 use crate::error::ApiError;
 
+/// How large the new definitions of one request can be as JSON. Its deployment has the old ones, too.
+const MAX_UPDATED_BYTES: usize = MAX_CHANGED_BYTES / 2;
 /// What every app in a list is shown with.
 const SUMMARY: [&str; 2] = ["counts", "deployments"];
 /// What a single app is shown with.
@@ -143,15 +147,20 @@ impl ApiRequest {
             .map(|update| state.apps.get(&update.id).cloned())
             .collect();
         drop(state);
-        let mut apps = Vec::new();
+        let (mut apps, mut bytes) = (Vec::new(), 0);
         for (update, present) in updates.into_iter().zip(present) {
-            apps.push(match update.apply(present.as_deref())? {
+            let app = match update.apply(present.as_deref())? {
                 Outcome::Definition(app) => *app,
-                Outcome::Version(version) => App {
-                    version_info: present.map(|app| app.version_info.clone()).unwrap_or_default(),
-                    ..self.load_version(&update.id, &version).await?
-                },
-            });
+                Outcome::Version(version) => self.load_version(&update.id, &version).await?,
+            };
+            // A short list can name many large apps, and each of them is copied.
+            bytes += json_size(&app, MAX_UPDATED_BYTES);
+            if bytes > MAX_UPDATED_BYTES {
+                let error =
+                    format!("the apps of one request can have at most {MAX_UPDATED_BYTES} bytes together");
+                return Err(ApiError::invalid("/", &error));
+            }
+            apps.push(app);
         }
         Ok(apps)
     }
@@ -210,6 +219,5 @@ pub fn show(state: &State, id: &str, parameters: &Parameters) -> ApiResult {
     if !state.groups.contains_key(group) {
         return Err(ApiError::unknown_group(group).with_details());
     }
-    let apps = state.apps.values().filter(|app| id::is_below(&app.id, group));
-    Ok(listed("*", apps.map(|app| view(app))))
+    Ok(listed("*", below(&state.apps, group).map(|(_, app)| view(app))))
 }

@@ -10,7 +10,7 @@ use http_body_util::{BodyExt as _, Limited};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde_bytes::ByteBuf;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use tokio::time::timeout;
 
 use super::request::ApiResult;
@@ -36,6 +36,9 @@ struct Sandbox {
 
 /// The sandboxes of tasks whose output was read. A page that follows one reads every second.
 static KNOWN: Mutex<BTreeMap<String, Sandbox>> = Mutex::const_new(BTreeMap::new());
+
+/// Responses can be large, so only a few are read at a time.
+static READERS: Semaphore = Semaphore::const_new(2);
 
 /// A master's `/slaves`.
 #[derive(Deserialize)]
@@ -185,6 +188,7 @@ async fn get<T: for<'a> Deserialize<'a>>(leader: &Leader, url: &str) -> Result<T
         }
         status => return Err(unreachable(&format!("Mesos answers {status}"))),
     }
+    let _reader = READERS.acquire().await;
     let body = Limited::new(answer.into_body(), MAX_ANSWER).collect().await;
     let body = body.map_err(|error| unreachable(&error.to_string()))?.to_bytes();
     serde_json::from_slice(&body).map_err(|error| unreachable(&error.to_string()))

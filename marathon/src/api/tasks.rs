@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use mesoscloud_marathon_api::error::ValidationError;
-use mesoscloud_marathon_api::id;
+use mesoscloud_marathon_api::error::{ValidationError, excerpt};
 use serde_json::Value;
 
 use super::app_route::wildcard;
@@ -14,6 +13,7 @@ use super::request::{ApiRequest, ApiResult, deployed, listed, ok, wrong_method};
 use crate::engine::State;
 use crate::engine::draft::Draft;
 use crate::engine::task::Task;
+use crate::engine::tree::below;
 use crate::error::ApiError;
 
 impl ApiRequest {
@@ -60,7 +60,7 @@ pub fn list_of(state: &State, app: &str) -> ApiResult {
     if !state.groups.contains_key(group) {
         return Err(ApiError::unknown_group(group).with_details());
     }
-    let apps = state.apps.keys().filter(|app| id::is_below(app, group));
+    let apps = below(&state.apps, group).map(|(id, _)| id);
     Ok(listed(
         "tasks",
         apps.flat_map(|app| state.tasks.of(app)).map(Task::view),
@@ -164,6 +164,7 @@ fn read_ids(body: &Value) -> Result<BTreeSet<&str>, ApiError> {
         // Between its app's id and the rest, the id of a task has a dot.
         Some(id) if id.contains('.') => Ok(id),
         Some(id) => {
+            let id = excerpt(id);
             let reason = format!("taskId {id} no valid identifier (of class java.lang.String)");
             let message = format!("Invalid task id '{id}'. [{reason}]");
             Err(ApiError::new(StatusCode::BAD_REQUEST, message))

@@ -7,6 +7,10 @@ use axum::response::IntoResponse;
 use futures::FutureExt as _;
 use http_body_util::BodyExt as _;
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::limits::MAX_VIOLATIONS;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
 use super::app_update::{Mode, Outcome, Update};
@@ -220,7 +224,7 @@ fn an_update_does_what_its_method_says() {
         (WHOLE, json!({"cmd": "y"}), usual, "y 128 1"),
         (
             "PUT",
-            json!([{"id": "a", "cmd": "y"}, {"id": "/a", "mem": 2}]),
+            json!([{"id": "a", "cmd": "y"}, {"id": "/a", "cmd": null, "mem": 2}]),
             usual,
             "y 2 1",
         ),
@@ -260,4 +264,70 @@ fn an_update_does_what_its_method_says() {
         };
         assert_eq!(found, expected, "{request} {body}");
     }
+}
+
+/// However often a body repeats something, the apps to read and the violations to report stay few.
+#[test]
+fn repetition_in_a_request_does_not_multiply_the_work() {
+    let fields = [
+        "args",
+        "constraints",
+        "dependencies",
+        "env",
+        "fetch",
+        "healthChecks",
+        "labels",
+        "networks",
+        "portDefinitions",
+        "ports",
+        "readinessChecks",
+        "unknown",
+        "uris",
+    ];
+    let items = [
+        json!(-1),
+        json!(0),
+        json!("A b"),
+        json!({}),
+        json!({"name": 1}),
+        json!([]),
+        json!(["a", "b"]),
+    ];
+    let mut random = StdRng::seed_from_u64(1);
+    let (mut accepted, mut rejected) = (0, 0);
+    for _ in 0..150 {
+        let (field, item) = (
+            fields.choose(&mut random).unwrap(),
+            items.choose(&mut random).unwrap(),
+        );
+        let (width, repeats) = *[(1, 300), (300, 1), (20, 20)].choose(&mut random).unwrap();
+        let value: Value = if matches!(*field, "env" | "labels") {
+            (0..width)
+                .map(|index| (format!("K{index}"), item.clone()))
+                .collect()
+        } else {
+            vec![item.clone(); width].into()
+        };
+        let ids = random.random_range(1..=3);
+        let list =
+            (0..repeats).map(|index| json!({"id": format!("a{}", index % ids), "cmd": "x", *field: value}));
+        let list = super::json::parse(list.collect::<Value>().to_string().as_bytes()).unwrap();
+        let mode = *[Mode::Merge, Mode::Replace].choose(&mut random).unwrap();
+        let result = Update::list(list, mode).and_then(|updates| {
+            assert_eq!(updates.len(), ids.min(repeats));
+            updates.iter().try_for_each(|update| update.apply(None).map(drop))
+        });
+        if let Err(error) = result {
+            rejected += 1;
+            assert_eq!(error.status, 422);
+            assert!(
+                length(&error.body["details"]).unwrap() <= MAX_VIOLATIONS,
+                "{field} {item}"
+            );
+            assert!(text(error).1.len() < 50_000, "{field} {item}");
+        } else {
+            accepted += 1;
+        }
+    }
+    assert!(accepted > 10 && rejected > 10, "{accepted} {rejected}");
 }

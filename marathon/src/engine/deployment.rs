@@ -14,7 +14,7 @@ use super::size::json_size;
 use super::tree::Tree;
 
 /// How large the definitions that one deployment changes can be as JSON, old and new ones together. They are stored as one record.
-const MAX_CHANGED_BYTES: usize = 32 << 20;
+pub const MAX_CHANGED_BYTES: usize = 32 << 20;
 /// The events of a step repeat the whole plan, so together they grow with the square of its size. If they would have more than about
 /// this many bytes, they leave the plan's steps out.
 const MAX_REPEATED_BYTES: usize = 8 << 20;

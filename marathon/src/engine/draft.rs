@@ -14,7 +14,7 @@ use super::size::json_size;
 use super::tree::{Group, ROOT, Tree, path_to_root};
 
 /// How many apps one request can define, and how many groups it can create.
-const MAX_PER_REQUEST: usize = 10_000;
+pub const MAX_PER_REQUEST: usize = 10_000;
 /// How many names a new id can have. `/v2/groups` nests two levels of JSON for each, and common parsers read 128.
 const MAX_DEPTH: usize = 50;
 /// The largest definition of an app. Mesos and ZooKeeper accept messages up to 1 MB.

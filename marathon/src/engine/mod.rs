@@ -39,7 +39,7 @@ mod service_ports;
 mod settle;
 #[cfg(test)]
 mod simulation;
-mod size;
+pub mod size;
 mod spread;
 mod state;
 mod status;

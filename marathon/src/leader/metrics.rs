@@ -95,6 +95,11 @@ impl Snapshot {
     }
 
     fn add_state(&mut self, state: &State) {
+        self.gauge(
+            "subscribed",
+            "Whether the leader is subscribed to a Mesos master",
+            state.is_subscribed(),
+        );
         for name in ["apps", "apps.active.gauge"] {
             self.gauge(name, "Apps", state.apps.len());
         }

@@ -53,6 +53,7 @@ async fn a_password_and_a_certificate_protect_all_but_ping_and_metrics() {
     for line in [
         "marathon_leading 1",
         "marathon_apps 0",
+        "\nmarathon_subscribed ",
         "marathon_apps_active_gauge 0",
         "marathon_tasks{state=\"running\"} 0",
         "marathon_instances_running_gauge 0",
