@@ -1,15 +1,21 @@
 //! The settings. They have the original's names, as flags (`--http_port 8080`) and as variables (`MARATHON_HTTP_PORT=8080`), so that
 //! a Marathon's configuration keeps working.
 
-use std::num::ParseIntError;
+use std::net::Ipv6Addr;
+use std::ops::RangeInclusive;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::builder::TypedValueParser;
 use clap::{CommandFactory as _, Parser};
 
 const TASK_KILLING: &str = "task_killing";
 const PREFIX: &str = "MARATHON_";
+/// Mesos counts nanoseconds in 63 bits, and refuses a framework with a longer timeout.
+const MAX_FAILOVER_SECONDS: f64 = 9_223_372_036.0;
+/// ZooKeeper counts milliseconds in 31 bits.
+const MAX_SESSION_MILLIS: u64 = (1 << 31) - 1;
 
 /// Flags of the original that would do harm if they were ignored, and what to do instead.
 const REFUSED: &[(&str, &str)] = &[
@@ -79,7 +85,7 @@ pub struct Settings {
     /// The address at which to listen
     #[arg(long, default_value = "0.0.0.0")]
     pub http_address: String,
-    #[arg(long, default_value_t = 8080)]
+    #[arg(long, default_value_t = 8080, value_parser = clap::value_parser!(u16).range(1..))]
     pub http_port: u16,
     /// The address at which to listen for HTTPS
     #[arg(long, default_value = "0.0.0.0")]
@@ -92,7 +98,7 @@ pub struct Settings {
     /// The certificate's private key, as a PEM file
     #[arg(long, requires = "ssl_certificate_path")]
     pub ssl_key_path: Option<PathBuf>,
-    /// user:password, without which only /ping and /metrics answer
+    /// user:password, without which only /ping and /metrics respond
     #[arg(long, env = "MESOSPHERE_HTTP_CREDENTIALS", hide_env_values = true)]
     pub http_credentials: Option<String>,
     /// The DNS names by which clients may address Marathon, such as marathon.example.com,*.example.org. This protects a Marathon without
@@ -104,13 +110,13 @@ pub struct Settings {
     #[arg(long, default_value = "marathon")]
     pub framework_name: String,
     /// How long ZooKeeper waits for a silent Marathon before another one leads, in milliseconds. The servers may allow less
-    #[arg(long, default_value = "10000", value_parser = millis)]
+    #[arg(long, default_value = "10000", value_parser = millis(0..=MAX_SESSION_MILLIS))]
     pub zk_session_timeout: Duration,
     /// How long a standby waits for a connection to the leader, in milliseconds
-    #[arg(long = "leader_proxy_connection_timeout", default_value = "5000", value_parser = millis)]
+    #[arg(long = "leader_proxy_connection_timeout", default_value = "5000", value_parser = millis(1..=u64::MAX))]
     pub proxy_connect_timeout: Duration,
-    /// How long a standby waits for the leader's answer, in milliseconds
-    #[arg(long = "leader_proxy_read_timeout", default_value = "10000", value_parser = millis)]
+    /// How long a standby waits for the leader's response, in milliseconds
+    #[arg(long = "leader_proxy_read_timeout", default_value = "10000", value_parser = millis(1..=u64::MAX))]
     pub proxy_read_timeout: Duration,
     /// The user as which tasks run [default: the one that runs Marathon; root if it has no name]
     #[arg(long, default_value_t = own_user(), hide_default_value = true)]
@@ -128,21 +134,29 @@ pub struct Settings {
     #[arg(long)]
     webui_url: Option<String>,
     /// How long tasks run on without any Marathon, in seconds
-    #[arg(long, default_value_t = 604_800.0)]
+    #[arg(long, default_value_t = 604_800.0, value_parser = failover_seconds)]
     pub failover_timeout: f64,
     /// A task that does not run after this time is killed, in milliseconds
-    #[arg(long, default_value = "300000", value_parser = millis)]
+    #[arg(long, default_value = "300000", value_parser = millis(1..=u64::MAX))]
     pub task_launch_timeout: Duration,
     /// Marathon asks for offers of all agents at most once in this time, in milliseconds
-    #[arg(long = "min_revive_offers_interval", default_value = "1000", value_parser = millis)]
+    #[arg(long = "min_revive_offers_interval", default_value = "1000", value_parser = millis(0..=u64::MAX))]
     pub revive_interval: Duration,
     /// With task_killing, each kill is published as the status TASK_KILLING. The original's other features have no effect
     #[arg(long, num_args = 0..=1, default_value = "", default_missing_value = "", hide_default_value = true)]
     enable_features: String,
 }
 
-fn millis(text: &str) -> Result<Duration, ParseIntError> {
-    text.parse().map(Duration::from_millis)
+fn millis(range: RangeInclusive<u64>) -> impl TypedValueParser<Value = Duration> {
+    clap::value_parser!(u64).range(range).map(Duration::from_millis)
+}
+
+/// JSON has no infinity, so Mesos would get none and take 0, which ends all tasks when Marathon stops.
+fn failover_seconds(text: &str) -> Result<f64, String> {
+    let seconds = text.parse().ok();
+    seconds
+        .filter(|seconds| (0.0..=MAX_FAILOVER_SECONDS).contains(seconds))
+        .ok_or_else(|| format!("it must be a number from 0 to {MAX_FAILOVER_SECONDS}"))
 }
 
 /// An address without the password that it may contain, for people to see.
@@ -251,6 +265,9 @@ impl Settings {
         if login.is_some_and(|login| !login.contains(':')) {
             return Err("--http_credentials must have the form user:password".to_owned());
         }
+        if settings.ssl_certificate_path.is_some() && settings.https_port == 0 {
+            return Err("--https_port must be from 1 to 65535".to_owned());
+        }
         Ok(settings)
     }
 
@@ -284,7 +301,10 @@ impl Settings {
 
     /// `hostname:port`, which is also the data of the election node.
     pub fn host_port(&self) -> String {
-        format!("{}:{}", self.hostname, self.http_port)
+        match self.hostname.parse::<Ipv6Addr>() {
+            Ok(address) => format!("[{address}]:{}", self.http_port),
+            Err(_) => format!("{}:{}", self.hostname, self.http_port),
+        }
     }
 }
 
@@ -339,6 +359,34 @@ mod tests {
             let error = read(name, value).err();
             assert_eq!(error.is_some(), !refusal.is_empty(), "{name}: {error:?}");
             assert!(error.unwrap_or_default().contains(refusal), "{name}");
+        }
+    }
+
+    #[test]
+    fn numbers_are_accepted_up_to_the_ends_of_their_ranges() {
+        let (max, beyond) = ("18446744073709551615", "18446744073709551616");
+        for (name, accepted, refused) in [
+            (
+                "FAILOVER_TIMEOUT",
+                ["0", "9223372036"],
+                &["inf", "NaN", "-1", "9223372037", "1e400"][..],
+            ),
+            ("HTTP_PORT", ["1", "65535"], &["0", "65536"]),
+            ("HTTPS_PORT", ["1", "65535"], &["-1", "65536"]),
+            ("ZK_SESSION_TIMEOUT", ["0", "2147483647"], &["-1", "2147483648"]),
+            ("LEADER_PROXY_CONNECTION_TIMEOUT", ["1", max], &["0", beyond]),
+            ("LEADER_PROXY_READ_TIMEOUT", ["1", max], &["0", beyond]),
+            ("TASK_LAUNCH_TIMEOUT", ["1", max], &["0", "0.5", beyond]),
+            ("MIN_REVIVE_OFFERS_INTERVAL", ["0", max], &["-1", beyond]),
+        ] {
+            let variable = format!("{PREFIX}{name}");
+            for value in accepted {
+                assert_eq!(read(&variable, value).err(), None, "{name}={value}");
+            }
+            for value in refused {
+                let error = read(&variable, value).unwrap_err();
+                assert!(error.contains(&name.to_lowercase()), "{name}={value}: {error}");
+            }
         }
     }
 

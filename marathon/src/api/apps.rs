@@ -55,7 +55,9 @@ impl ApiRequest {
 
     async fn answer_app(&self, path: &[&str]) -> ApiResult {
         let mut state = self.leader.state.lock().await;
-        let (id, resource) = app_route::resolve(self.method(), path, |id| state.apps.contains_key(id));
+        let exists = |id: &str| state.apps.contains_key(id) || state.set_aside_because(id).is_some();
+        let (id, resource) = app_route::resolve(self.method(), path, exists);
+        let exists = exists(&id);
         let parameters = &self.parameters;
         match (self.method(), resource) {
             ("GET", Resource::App) => show(&state, &id, parameters),
@@ -66,12 +68,14 @@ impl ApiRequest {
             }
             ("DELETE", Resource::App) => {
                 let removal = |draft: &mut Draft<'_>| {
-                    let removed = draft.remove_app(&id).then_some(());
+                    let removed = (draft.remove_app(&id) || exists).then_some(());
                     removed.ok_or_else(|| ApiError::unknown_app(&id))
                 };
                 // Unlike all other changes, this one is forced by default.
                 let force = parameters.flag("force") != Some(false);
-                Ok(deployed(&state.change(id::parent(&id), force, removal)?))
+                let deployment = state.change(id::parent(&id), force, removal)?;
+                state.discard_set_aside(&id);
+                Ok(deployed(&deployment))
             }
             ("POST", Resource::Restart) => {
                 let restart = |draft: &mut Draft<'_>| {
@@ -86,15 +90,13 @@ impl ApiRequest {
             }
             ("DELETE", Resource::Task(task)) => Kill::read(parameters)?.one_of(&mut state, &id, task),
             // The versions of a deleted app are removed a little later.
-            ("GET", Resource::Versions | Resource::Version(_) | Resource::Task(_))
-                if !state.apps.contains_key(&id) =>
-            {
+            ("GET", Resource::Versions | Resource::Version(_) | Resource::Task(_)) if !exists => {
                 Err(ApiError::unknown_app(&id).with_details())
             }
             ("GET", Resource::Versions) => {
                 drop(state);
-                let versions = self.leader.versions.of(&id).await?;
-                Ok(listed("versions", versions.iter().map(|app| &app.version)))
+                let versions = self.leader.versions.names(&id).await?;
+                Ok(listed("versions", versions.iter()))
             }
             ("GET", Resource::Version(version)) => {
                 drop(state);
@@ -181,10 +183,8 @@ impl ApiRequest {
     }
 
     async fn load_version(&self, id: &str, version: &str) -> Result<App, ApiError> {
-        let mut versions = self.leader.versions.of(id).await?.into_iter();
-        versions
-            .find(|app| app.version == version)
-            .ok_or_else(|| ApiError::unknown_app(id))
+        let app = self.leader.versions.read(id, version).await?;
+        app.ok_or_else(|| ApiError::unknown_app(id))
     }
 }
 
@@ -207,6 +207,13 @@ pub fn list(state: &State, parameters: &Parameters) -> ApiResult {
 
 /// One app, or all apps in a group.
 pub fn show(state: &State, id: &str, parameters: &Parameters) -> ApiResult {
+    if let Some(reason) = state.set_aside_because(id) {
+        let message = format!(
+            "A record of the app '{id}' cannot be read, because {reason}. Its tasks run on until it is replaced or deleted. \
+             /v2/apps{id}/versions has its definitions."
+        );
+        return Err(ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message));
+    }
     let embed = Embed::of(parameters.embedded().chain(DETAILS));
     let view = |app| AppView::new(state, app, embed);
     let Some(group) = wildcard(id) else {

@@ -15,6 +15,7 @@ mod dependencies;
 pub mod deployment;
 pub mod draft;
 mod effects;
+pub mod encoding;
 mod environment;
 pub mod group_update;
 pub mod health;
@@ -34,6 +35,8 @@ pub mod readiness;
 pub mod records;
 mod rollback;
 #[cfg(test)]
+mod round_trip;
+#[cfg(test)]
 mod scenarios;
 mod service_ports;
 mod settle;
@@ -43,11 +46,14 @@ pub mod size;
 mod spread;
 mod state;
 mod status;
+#[cfg(test)]
+mod stored_release;
 pub mod task;
 mod task_info;
 mod tasks;
 pub mod tree;
 mod unreachable;
+mod unreadable;
 mod victims;
 
 pub use self::effects::{Effects, Key};

@@ -1,27 +1,25 @@
-//! How the state is stored: as records, each with a name and everything that belongs to one [`Key`]. A record begins with the number of
-//! its format. Format 1 is JSON, compressed with LZ4.
+//! How the state is stored: as records, each with a name and everything that belongs to one [`Key`].
+//! [`super::encoding`] has their bytes, and [`super::unreadable`] says what happens if one is damaged.
 
 use std::collections::BTreeMap;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::HealthCheck;
 use mesoscloud_marathon_api::shared::Shared;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::deployment::Deployment;
 use super::effects::Key;
+use super::encoding::{decode, encode};
 use super::state::State;
 use super::task::{Task, TaskFailure};
 use super::tree::Group;
 
-const FORMAT: u8 = 1;
-
 /// A record, or its removal.
 pub type Change = (String, Option<Vec<u8>>);
 
-/// The folders in which records are.
-pub const FOLDERS: [&str; 6] = ["apps", "groups", "tasks", "deployments", "steps", "history"];
+/// The directories in which records are.
+pub const DIRECTORIES: [&str; 6] = ["apps", "groups", "tasks", "deployments", "steps", "history"];
 
 #[derive(Serialize, Deserialize)]
 struct AppRecord {
@@ -49,7 +47,7 @@ struct TasksRecord<T> {
 impl Key {
     /// The record's name. Ids contain no `_`.
     fn name(&self) -> String {
-        let name = |folder: &str, id: &str| format!("{folder}/{}", id.replace('/', "_"));
+        let name = |directory: &str, id: &str| format!("{directory}/{}", id.replace('/', "_"));
         match self {
             Self::Framework => "framework".to_owned(),
             Self::App(id) => name("apps", id),
@@ -60,12 +58,27 @@ impl Key {
             Self::History(version) => name("history", version),
         }
     }
+
+    pub(super) fn from_name(name: &str) -> Option<Self> {
+        let (directory, id) = name.split_once('/').unwrap_or((name, ""));
+        let id = id.replace('_', "/");
+        match directory {
+            "framework" => Some(Self::Framework),
+            "apps" => Some(Self::App(id)),
+            "groups" => Some(Self::Group(id)),
+            "tasks" => Some(Self::Tasks(id)),
+            "deployments" => Some(Self::Deployment(id)),
+            "steps" => Some(Self::Step(id)),
+            "history" => Some(Self::History(id)),
+            _ => None,
+        }
+    }
 }
 
 impl State {
     /// What is to be written after changes.
     pub fn records<'a>(&self, changed: impl IntoIterator<Item = &'a Key>) -> Vec<Change> {
-        let changed = changed.into_iter();
+        let changed = changed.into_iter().filter(|key| !self.is_protected(key));
         changed.map(|key| (key.name(), self.record(key))).collect()
     }
 
@@ -105,25 +118,30 @@ impl State {
         }
     }
 
-    /// Restores a part of the state from its record.
+    /// Restores a part of the state from its record. After an error, the state is as before.
     pub fn restore(&mut self, name: &str, record: &[u8]) -> Result<(), String> {
-        match name.split_once('/').map_or(name, |(folder, _)| folder) {
-            "framework" => self.framework = Some(decode(record)?),
-            "apps" => {
+        let key = Key::from_name(name).ok_or("it belongs to nothing that is known")?;
+        let belongs_to = |found: Key| (found == key).then_some(()).ok_or("it does not match its name");
+        match key {
+            Key::Framework => self.framework = Some(decode(record)?),
+            Key::App(_) => {
                 let AppRecord { app, is_halted } = decode(record)?;
+                belongs_to(Key::App(app.id.clone()))?;
                 if is_halted {
                     self.halted.insert(app.id.clone());
                 }
                 self.service_ports.add(&app);
                 self.apps.insert(app.id.clone(), app);
             }
-            "groups" => {
+            Key::Group(_) => {
                 let GroupRecord { id, group, versions } = decode(record)?;
+                belongs_to(Key::Group(id.clone()))?;
                 self.groups.insert(id.clone(), group);
                 self.history.restore_versions(id, versions);
             }
-            "tasks" => {
+            Key::Tasks(_) => {
                 let record: TasksRecord<Task> = decode(record)?;
+                belongs_to(Key::Tasks(record.app.clone()))?;
                 for mut task in record.tasks {
                     task.app.clone_from(&record.app);
                     if let Some(checks) = record.checks.get(&task.version) {
@@ -135,42 +153,24 @@ impl State {
                     self.failures.insert(record.app, failure);
                 }
             }
-            "deployments" => {
+            Key::Deployment(_) => {
                 let mut deployment: Deployment = decode(record)?;
+                belongs_to(Key::Deployment(deployment.version.clone()))?;
                 deployment.begin();
                 self.deployments.insert(deployment);
             }
             // Marathon can do without these two, so one that is unreadable or left over is removed.
-            "steps" => {
-                let version = name.trim_start_matches("steps/");
+            Key::Step(ref version) => {
                 if !decode(record).is_ok_and(|step| self.deployments.resume(version, step)) {
-                    self.effects.changed.insert(Key::Step(version.to_owned()));
+                    self.effects.changed.insert(key);
                 }
             }
-            "history" => {
+            Key::History(_) => {
                 if decode(record).map(|undo| self.history.insert(undo)).is_err() {
-                    let version = name.trim_start_matches("history/");
-                    self.effects.changed.insert(Key::History(version.to_owned()));
+                    self.effects.changed.insert(key);
                 }
             }
-            _ => return Err("it belongs to nothing that is known".to_owned()),
         }
         Ok(())
     }
-}
-
-pub fn encode(value: &impl Serialize) -> Vec<u8> {
-    // Everything that is stored can be written as JSON.
-    let json = serde_json::to_vec(value).unwrap_or_default();
-    let mut record = vec![FORMAT];
-    record.extend(lz4_flex::compress_prepend_size(&json));
-    record
-}
-
-pub fn decode<T: DeserializeOwned>(record: &[u8]) -> Result<T, String> {
-    let Some((&FORMAT, content)) = record.split_first() else {
-        return Err("it was written by a newer version of this program".to_owned());
-    };
-    let json = lz4_flex::decompress_size_prepended(content).map_err(|error| error.to_string())?;
-    serde_json::from_slice(&json).map_err(|error| error.to_string())
 }

@@ -84,7 +84,11 @@ impl State {
     /// Looks at the apps to which something has happened: which tasks must be launched or killed now, and whether that completes a
     /// deployment's step.
     pub fn settle(&mut self) {
+        self.discard_replaced_records();
         while let Some(id) = self.touched.pop_first() {
+            if self.set_aside_because(&id).is_some() {
+                continue;
+            }
             let plan = self.plan_for(&id);
             for task in &plan.kill {
                 self.kill_task(task);
@@ -102,6 +106,9 @@ impl State {
         let tasks = self.active_tasks_of(id);
         if self.held_by(id).is_some() {
             return plan::keep_tasks(self.present(id).map(|before| &**before), app, &tasks);
+        }
+        if self.is_paused(id) {
+            return plan::keep_tasks(Some(app), app, &tasks);
         }
         let outdated = if !self.replaces(id) {
             Outdated::Keep

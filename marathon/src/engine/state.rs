@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 
 use super::backoff::Backoff;
 use super::deployment::{Deployment, Deployments};
-use super::effects::Effects;
+use super::effects::{Effects, Key};
 use super::history::History;
 use super::queue::Queue;
 use super::service_ports::ServicePorts;
@@ -71,6 +71,8 @@ pub struct State {
     pub(super) scheduled: BTreeMap<String, Vec<String>>,
     /// Since when tasks of an app have been killed as unhealthy, and how many.
     pub(super) unhealthy_kills: BTreeMap<String, (Timestamp, usize)>,
+    /// The records that cannot be read, and why.
+    pub(super) unreadable: BTreeMap<Key, String>,
     pub(super) effects: Effects,
     /// Where the ids of new tasks come from.
     pub(super) random: StdRng,
@@ -103,6 +105,7 @@ impl State {
             queue: Queue::default(),
             scheduled: BTreeMap::new(),
             unhealthy_kills: BTreeMap::new(),
+            unreadable: BTreeMap::new(),
             effects: Effects::default(),
             random: rand::make_rng(),
         }
@@ -134,6 +137,11 @@ impl State {
     pub(super) fn present(&self, app: &str) -> Option<&Shared<App>> {
         let held_by = self.held_by(app);
         held_by.map_or(&self.apps, |it| &it.original.apps).get(app)
+    }
+
+    /// How many calls and events wait until the state is stored.
+    pub fn pending_effects(&self) -> usize {
+        self.effects.calls.len() + self.effects.events.len()
     }
 
     /// Takes what is to be done since the last time.

@@ -37,6 +37,7 @@ impl State {
             (Some(task), TaskState::Unreachable) => self.lose_task(task, &status),
             (Some(task), state) if state.is_terminal() => self.end_task(task, &status),
             (Some(task), _) => self.advance_task(task, &status),
+            (None, _) if self.is_task_set_aside(&status.task_id.value) => {}
             // Its launch was never stored, or Mesos has said before that it was lost.
             (None, TaskState::Staging | TaskState::Starting | TaskState::Running) => {
                 tracing::warn!("killing the unknown task {}", status.task_id.value);

@@ -38,7 +38,7 @@ const MAX_FRAMEWORKS_BYTES: usize = 32 << 20;
 const MAX_ERROR_BYTES: usize = 16 << 10;
 
 /// Keeps the framework subscribed to the leading master.
-pub async fn run(leader: Arc<Leader>, masters: Masters, calls: mpsc::UnboundedReceiver<Call>) {
+pub async fn run(leader: Arc<Leader>, masters: Masters, calls: mpsc::Receiver<Call>) {
     let (sender, mut detected) = watch::channel(None);
     leader.spawn_while_leading(masters.watch(leader.settings.zk_session_timeout, sender));
     let http = http_client(TIMEOUT, 1);
@@ -68,7 +68,7 @@ impl<T: Into<String>> From<T> for Failure {
 
 struct Driver {
     leader: Arc<Leader>,
-    calls: mpsc::UnboundedReceiver<Call>,
+    calls: mpsc::Receiver<Call>,
     http: HttpClient,
 }
 

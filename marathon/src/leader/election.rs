@@ -14,12 +14,13 @@ use super::leadership::Leader;
 use super::masters::Masters;
 use super::metrics::Metrics;
 use crate::settings::Settings;
-use crate::storage::store::Trouble;
+use crate::storage::compatibility::check_revision;
+use crate::storage::error::StorageError;
 use crate::storage::zookeeper::{self, Ensemble};
 
-/// The pause after a candidacy that has failed.
+/// The pause after a candidacy that was interrupted.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// The first pause after a leadership whose state could not be stored. It doubles with each further one, up to the longest. Meanwhile
+/// The first pause after an error that will probably occur again. It doubles with each further one, up to the longest. Meanwhile
 /// another Marathon may be able to lead.
 const PAUSE: Duration = Duration::from_millis(200);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
@@ -66,21 +67,23 @@ impl Candidate {
                 let begun = Instant::now();
                 let pause = match self.stand(&client, &mut shutdown).await {
                     Ok(()) => Duration::ZERO,
-                    Err(Trouble::ZooKeeper(error)) => {
+                    Err(StorageError::Interrupted(error)) => {
                         tracing::warn!("this candidacy has failed: {error}");
                         RETRY_INTERVAL
                     }
-                    Err(Trouble::NotStored) => {
+                    Err(StorageError::Lasting(error)) => {
                         let pause = if begun.elapsed() > MAX_PAUSE {
                             PAUSE
                         } else {
                             next_pause
                         };
                         next_pause = (pause * 2).min(MAX_PAUSE);
-                        tracing::warn!("standing for election again in {pause:?}");
+                        tracing::warn!(
+                            "cannot use ZooKeeper: {error}; standing for election again in {pause:?}"
+                        );
                         pause
                     }
-                    Err(Trouble::Unusable(reason)) => return Err(reason),
+                    Err(StorageError::Incompatible(reason)) => return Err(reason),
                 };
                 tokio::select! {
                     () = sleep(pause) => {}
@@ -95,10 +98,15 @@ impl Candidate {
     }
 
     /// One candidacy, from its node's creation to its deletion.
-    async fn stand(&self, client: &zk::Client, shutdown: &mut watch::Receiver<bool>) -> Result<(), Trouble> {
+    async fn stand(
+        &self,
+        client: &zk::Client,
+        shutdown: &mut watch::Receiver<bool>,
+    ) -> Result<(), StorageError> {
+        check_revision(client, &self.ensemble).await?;
         let parent = format!("{}/leader-curator", self.ensemble.path);
-        let folder = zk::CreateMode::Persistent.with_acls(self.ensemble.acl());
-        client.mkdir(&parent, &folder).await?;
+        let directory = zk::CreateMode::Persistent.with_acls(self.ensemble.acl());
+        client.mkdir(&parent, &directory).await?;
         for name in client.list_children(&parent).await? {
             // It is from an earlier candidacy, whose end was not confirmed.
             let node = format!("{parent}/{name}");
@@ -119,12 +127,12 @@ impl Candidate {
             _ = shutdown.wait_for(|ends| *ends) => Ok(()),
         };
         self.follow(None);
-        zookeeper::delete(client, &format!("{parent}/{own}")).await?;
-        ended
+        let deleted = zookeeper::delete(client, &format!("{parent}/{own}")).await;
+        ended.and(deleted.map_err(StorageError::from))
     }
 
     /// Follows others until it is this candidate's turn, and then leads. Returns when the candidacy or the leadership has ended.
-    async fn wait_for_turn(&self, client: &zk::Client, parent: &str, own: &str) -> Result<(), Trouble> {
+    async fn wait_for_turn(&self, client: &zk::Client, parent: &str, own: &str) -> Result<(), StorageError> {
         loop {
             let (names, watcher) = client.list_and_watch_children(parent).await?;
             let changed = zookeeper::watch(watcher);
@@ -149,7 +157,7 @@ impl Candidate {
     }
 
     /// Leads until the leadership ends.
-    async fn lead(&self, client: &zk::Client, node: &str) -> Result<(), Trouble> {
+    async fn lead(&self, client: &zk::Client, node: &str) -> Result<(), StorageError> {
         let (found, watcher) = client.check_and_watch_stat(node).await?;
         let gone = zookeeper::watch(watcher);
         if found.is_none() {
@@ -167,14 +175,14 @@ impl Candidate {
             _ = gone => "its node in ZooKeeper is gone",
             () = zookeeper::session_end(client) => "ZooKeeper has not been heard for too long",
             () = reign.0.abdicated.notified() => "it was asked to step down",
-            () = reign.0.failed.notified() => return Err(Trouble::NotStored),
+            error = reign.0.failure() => return Err(error),
         };
         tracing::info!("this Marathon no longer leads: {why}");
         Ok(())
     }
 }
 
-/// The candidates among the nodes of a folder, the leading one first.
+/// The candidates among the nodes of a directory, the leading one first.
 fn in_order(mut names: Vec<String>) -> Vec<String> {
     let number = |name: &str| {
         name.split_once("-latch-")

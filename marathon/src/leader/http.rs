@@ -1,4 +1,4 @@
-//! The HTTP client for masters, other Marathons and health checks.
+//! The HTTP client for masters, agents and other Marathons.
 
 use std::time::Duration;
 

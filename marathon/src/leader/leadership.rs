@@ -11,21 +11,25 @@ use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 use zookeeper_client as zk;
 
+use super::calls::CallQueue;
 use super::events::EventBus;
 use super::http::{HttpClient, http_client};
 use super::metrics::{Metrics, Snapshot};
-use super::probe::check;
+use super::probe::Prober;
 use crate::engine::records::Change;
 use crate::engine::{Effects, Key, Rules, State};
 use crate::mesos::Call;
 use crate::settings::Settings;
-use crate::storage::store::{Store, Trouble};
+use crate::storage::error::StorageError;
+use crate::storage::store::Store;
 use crate::storage::versions::Versions;
 use crate::storage::zookeeper::Ensemble;
 
 /// How often the leader looks what is due.
 const TICK: Duration = Duration::from_millis(500);
-/// How long tasks may take to accept a connection.
+/// How many calls and events a round collects before those who cause them have to wait for it.
+const MAX_PENDING_EFFECTS: usize = 10_000;
+/// How long agents may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One leadership.
@@ -37,14 +41,14 @@ pub struct Leader {
     pub state: Mutex<State>,
     /// Notified when somebody wants the leadership to end.
     pub abdicated: Notify,
-    /// Notified when the leadership must end because the state cannot be stored.
-    pub failed: Notify,
+    /// Why the state cannot be stored, which ends the leadership.
+    failure: watch::Sender<Option<StorageError>>,
     pub http: HttpClient,
     /// The `ip:port` of the master with which the framework is registered.
     pub master: watch::Sender<Option<String>>,
     metrics: Arc<Metrics>,
     wake_up: Notify,
-    calls: mpsc::UnboundedSender<Call>,
+    prober: Prober,
     /// Who waits until everything is stored.
     waiting: mpsc::UnboundedSender<oneshot::Sender<()>>,
     stopped: watch::Sender<bool>,
@@ -69,7 +73,7 @@ impl Leader {
         client: zk::Client,
         node: &str,
         metrics: Arc<Metrics>,
-    ) -> Result<(Arc<Self>, mpsc::UnboundedReceiver<Call>), Trouble> {
+    ) -> Result<(Arc<Self>, mpsc::Receiver<Call>), StorageError> {
         let mut state = State::new(Rules {
             launch_timeout: settings.task_launch_timeout,
             revive_interval: settings.revive_interval,
@@ -78,31 +82,48 @@ impl Leader {
         let began = (Timestamp::now(), Instant::now());
         state.now = began.0;
         let store = Store::open(client.clone(), ensemble, node, &mut state).await?;
-        let (calls, received) = mpsc::unbounded_channel();
+        let (versions, cleanup) = Versions::new(client, ensemble);
+        // A version is stored beside its change, so the leader before may have left one that is newer than the state.
+        let last = state.version().to_owned().max(began.0.to_string());
+        let cleanup = cleanup.run(state.stored_apps().cloned().collect(), last);
+        let (calls, received) = CallQueue::new();
         let (waiting, waiters) = mpsc::unbounded_channel();
         let leader = Arc::new(Self {
             settings,
-            versions: Versions::new(client, ensemble),
+            versions,
             events: EventBus::default(),
             state: Mutex::new(state),
             abdicated: Notify::new(),
-            failed: Notify::new(),
+            failure: watch::Sender::new(None),
             http: http_client(CONNECT_TIMEOUT, 0),
             metrics,
             master: watch::Sender::new(None),
             wake_up: Notify::new(),
-            calls,
+            prober: Prober::default(),
             waiting,
             stopped: watch::Sender::new(false),
             began,
         });
-        leader.spawn_while_leading(Arc::clone(&leader).run(store, waiters));
+        leader.spawn_while_leading(Arc::clone(&leader).run(store, calls, waiters));
+        leader.spawn_while_leading(cleanup);
         Ok((leader, received))
     }
 
     /// Ends all work of this leadership. The tasks run on.
     pub fn stop(&self) {
         self.stopped.send_replace(true);
+    }
+
+    /// Waits until the state cannot be stored.
+    pub async fn failure(&self) -> StorageError {
+        let mut failure = self.failure.subscribe();
+        loop {
+            if let Some(error) = failure.borrow_and_update().clone() {
+                return error;
+            }
+            // The sender lives as long as this leader.
+            let _ = failure.changed().await;
+        }
     }
 
     /// A value that turns true when the leadership is over.
@@ -125,10 +146,14 @@ impl Leader {
     pub async fn handle<T>(&self, event: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state.lock().await;
         state.now = self.now();
-        let answer = event(&mut state);
+        let result = event(&mut state);
+        let is_full = state.pending_effects() > MAX_PENDING_EFFECTS;
         drop(state);
         self.wake_up.notify_one();
-        answer
+        if is_full {
+            self.stored().await;
+        }
+        result
     }
 
     /// The present values of all metrics.
@@ -153,6 +178,7 @@ impl Leader {
     async fn run(
         self: Arc<Self>,
         mut store: Store,
+        mut calls: CallQueue,
         mut waiters: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
     ) {
         let mut next_tick = Instant::now();
@@ -166,44 +192,53 @@ impl Leader {
             if is_due {
                 next_tick = Instant::now() + TICK;
             }
-            let round = self.decide(is_due).await;
+            let round = self.decide(is_due, calls.is_behind(Instant::now())).await;
             if !round.effects.is_empty() || !waiting.is_empty() {
-                if let Err(error) = self.carry_out(&mut store, round.records, round.effects).await {
+                if let Err(error) = self
+                    .carry_out(&mut store, &calls, round.records, round.effects)
+                    .await
+                {
                     // What is stored may differ from what this leader believes. The next one reads it.
                     tracing::warn!("cannot store the state in ZooKeeper: {error}");
-                    self.failed.notify_one();
+                    self.failure.send_replace(Some(error));
                     return;
                 }
                 for waiter in waiting {
                     let _ = waiter.send(());
                 }
-                if !round.deleted_apps.is_empty() {
-                    // This takes long if there are many.
-                    let versions = self.versions.clone();
-                    self.spawn_while_leading(versions.remove(round.deleted_apps, round.version));
+                for app in round.deleted_apps {
+                    self.versions.forget(app, &round.version);
                 }
             }
             let _ = timeout_at(next_tick, self.wake_up.notified()).await;
         }
     }
 
-    async fn decide(self: &Arc<Self>, is_due: bool) -> Round {
+    async fn decide(self: &Arc<Self>, is_due: bool, is_master_behind: bool) -> Round {
         let mut state = self.state.lock().await;
         if is_due {
             state.now = self.now();
-            state.tick();
+            if !is_master_behind {
+                state.tick();
+            }
             for probe in state.due_probes() {
                 let leader = Arc::clone(self);
                 self.spawn_while_leading(async move {
-                    let outcome = check(&leader.http, &probe).await;
+                    let outcome = leader.prober.probe(&probe).await;
                     leader.handle(|state| state.record_probe(&probe, outcome)).await;
                 });
             }
         }
         state.settle();
-        let effects = state.take_effects();
+        let mut effects = state.take_effects();
+        if !state.is_subscribed() {
+            // The next subscription makes up for them.
+            effects.calls.clear();
+        }
         let deleted = effects.changed.iter().filter_map(|key| match key {
-            Key::App(id) if !state.apps.contains_key(id) => Some(id.clone()),
+            Key::App(id) if !state.apps.contains_key(id) && state.set_aside_because(id).is_none() => {
+                Some(id.clone())
+            }
             _ => None,
         });
         Round {
@@ -217,20 +252,14 @@ impl Leader {
     async fn carry_out(
         &self,
         store: &mut Store,
+        calls: &CallQueue,
         records: Vec<Change>,
         effects: Effects,
-    ) -> Result<(), zk::Error> {
-        let versions = effects.versions;
-        tokio::try_join!(self.versions.add(&versions), store.commit(records))?;
-        if !versions.is_empty() {
-            self.spawn_while_leading(self.versions.clone().prune(versions));
-        }
+    ) -> Result<(), StorageError> {
+        tokio::try_join!(self.versions.add(&effects.versions), store.commit(records))?;
         self.metrics
             .count_offers(effects.accepted_offers, effects.declined_offers);
-        for call in effects.calls {
-            // This fails only when the leadership is over.
-            let _ = self.calls.send(call);
-        }
+        calls.extend(effects.calls);
         for (kind, fields) in effects.events {
             self.events.publish(kind, fields);
         }

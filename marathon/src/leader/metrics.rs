@@ -117,6 +117,8 @@ impl Snapshot {
         let missing: usize = state.apps.keys().map(|app| state.missing_tasks(app)).sum();
         let help = "Tasks that wait for an offer or for the end of a delay";
         self.gauge("missing_tasks", help, missing);
+        let help = "Records in ZooKeeper that cannot be read; the log names them";
+        self.gauge("unreadable_records", help, state.unreadable_records());
 
         let (mut running, mut staged) = (0, 0);
         self.tasks = ["staging", "running", "unhealthy", "unreachable", "killed"]

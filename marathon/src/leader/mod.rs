@@ -1,5 +1,6 @@
 //! The election, and the I/O of the Marathon that has won it: it carries out what the [`crate::engine`] decides.
 
+mod calls;
 pub mod driver;
 pub mod election;
 mod events;

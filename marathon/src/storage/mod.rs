@@ -1,5 +1,8 @@
 //! What Marathon keeps in ZooKeeper.
 
+pub mod compatibility;
+pub mod error;
+mod retention;
 pub mod store;
 pub mod versions;
 pub mod zookeeper;

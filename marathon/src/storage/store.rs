@@ -1,13 +1,14 @@
 //! The state in ZooKeeper, below `<zk path>/mesoscloud`: a node for each record ([`crate::engine::records`]).
 //!
 //! All changes that are made together are one transaction. It fails if this Marathon's election node is gone, so a leader can no longer
-//! write when another one leads. Only the leader writes, and it knows which nodes there are.
+//! write when another one leads. Only the leader writes, and it knows which nodes there are. A transaction whose connection breaks is
+//! repeated.
 //!
 //! ZooKeeper accepts requests of up to 1 MB. A larger record has further nodes (`apps/_web~1`). A larger transaction is first written as a
 //! journal, in parts. It counts as done as soon as the node `journal` names them: if the leader ends while it makes the changes, the next
 //! one makes them.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -16,30 +17,17 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use zookeeper_client as zk;
 
-use super::zookeeper::{self, Ensemble};
+use super::compatibility::{check_no_original_apps, check_revision};
+use super::error::StorageError;
+use super::zookeeper::{Ensemble, retry};
 use crate::engine::State;
-use crate::engine::records::{Change, FOLDERS, decode, encode};
+use crate::engine::encoding::{decode, encode};
+use crate::engine::records::{Change, DIRECTORIES};
 
 /// The largest node and the largest transaction, in bytes. In the journal, they take a third more.
 const MAX_SIZE: usize = 400 * 1024;
 const JOURNAL: &str = "journal";
 const FRAMEWORK: &str = "framework";
-
-/// Why a Marathon that is elected does not lead.
-#[derive(Debug)]
-pub enum Trouble {
-    ZooKeeper(zk::Error),
-    /// It has led, but could not store its state.
-    NotStored,
-    /// Somebody has to do something.
-    Unusable(String),
-}
-
-impl From<zk::Error> for Trouble {
-    fn from(error: zk::Error) -> Self {
-        Self::ZooKeeper(error)
-    }
-}
 
 /// What the node `journal` contains while a large transaction is made.
 #[derive(Serialize, Deserialize)]
@@ -55,7 +43,7 @@ pub struct Store {
     /// This Marathon's election node.
     candidacy: String,
     /// The names of the nodes that there are.
-    nodes: HashSet<String>,
+    nodes: BTreeSet<String>,
 }
 
 impl Store {
@@ -65,21 +53,28 @@ impl Store {
         ensemble: &Ensemble,
         candidacy: &str,
         state: &mut State,
-    ) -> Result<Self, Trouble> {
+    ) -> Result<Self, StorageError> {
         let mut store = Self {
             client,
             acl: ensemble.acl(),
             base: ensemble.state_path(),
             candidacy: candidacy.to_owned(),
-            nodes: HashSet::from([JOURNAL.to_owned()]),
+            nodes: BTreeSet::from([JOURNAL.to_owned()]),
         };
+        // A newer release may have led while this one waited for its turn.
+        check_revision(&store.client, ensemble).await?;
         if store.client.check_stat(&store.base).await?.is_none() {
-            store.refuse_foreign_apps(&ensemble.path).await?;
+            check_no_original_apps(&store.client, ensemble).await?;
         }
         let options = zk::CreateMode::Persistent.with_acls(store.acl);
-        let folders = FOLDERS.iter().chain([&JOURNAL, &"versions"]);
-        let folders: Vec<String> = folders.map(|folder| store.path(folder)).collect();
-        try_join_all(folders.iter().map(|folder| store.client.mkdir(folder, &options))).await?;
+        let directories = DIRECTORIES.iter().chain([&JOURNAL, &"versions"]);
+        let directories: Vec<String> = directories.map(|directory| store.path(directory)).collect();
+        try_join_all(
+            directories
+                .iter()
+                .map(|directory| store.client.mkdir(directory, &options)),
+        )
+        .await?;
         store.list_nodes().await?;
         store.finish_journal().await?;
         store.read(state).await?;
@@ -90,46 +85,20 @@ impl Store {
         format!("{}/{name}", self.base)
     }
 
-    /// The original's data is left alone.
-    async fn refuse_foreign_apps(&self, path: &str) -> Result<(), Trouble> {
-        let list = async |path: String| match self.client.list_children(&path).await {
-            Err(zk::Error::NoNode) => Ok(Vec::new()),
-            listed => listed,
-        };
-        let path = format!("{path}/state");
-        let names = list(path.clone()).await?;
-        // Marathon up to 1.4 stores everything in one folder, newer ones in folders of folders.
-        let mut has_apps = names
-            .iter()
-            .any(|name| name.starts_with("app:") || name.starts_with("task:"));
-        for folder in ["apps", "instance", "pods"] {
-            for inner in list(format!("{path}/{folder}")).await? {
-                has_apps |= !list(format!("{path}/{folder}/{inner}")).await?.is_empty();
-            }
-        }
-        if has_apps {
-            return Err(Trouble::Unusable(format!(
-                "ZooKeeper has apps of the original Marathon, in {path}. This one cannot read them, and has changed nothing. To bring \
-                 them over, start the original again, and do what marathon/README.md says"
-            )));
-        }
-        Ok(())
-    }
-
     async fn list_nodes(&mut self) -> Result<(), zk::Error> {
-        let paths = FOLDERS.map(|folder| self.path(folder));
-        let folders = try_join_all(paths.iter().map(|path| self.client.list_children(path)));
+        let paths = DIRECTORIES.map(|directory| self.path(directory));
+        let directories = try_join_all(paths.iter().map(|path| self.client.list_children(path)));
         let framework = self.path(FRAMEWORK);
-        let (folders, framework) = tokio::try_join!(folders, self.client.check_stat(&framework))?;
-        for (folder, names) in FOLDERS.iter().zip(folders) {
-            let names = names.into_iter().map(|name| format!("{folder}/{name}"));
+        let (directories, framework) = tokio::try_join!(directories, self.client.check_stat(&framework))?;
+        for (directory, names) in DIRECTORIES.iter().zip(directories) {
+            let names = names.into_iter().map(|name| format!("{directory}/{name}"));
             self.nodes.extend(names);
         }
         self.nodes.extend(framework.map(|_| FRAMEWORK.to_owned()));
         Ok(())
     }
 
-    async fn read(&self, state: &mut State) -> Result<(), Trouble> {
+    async fn read(&self, state: &mut State) -> Result<(), StorageError> {
         let names = self.nodes.iter().filter(|name| *name != JOURNAL);
         let mut nodes: Vec<(&str, usize, &String)> = names
             .map(|node| {
@@ -138,30 +107,45 @@ impl Store {
             })
             .collect();
         nodes.sort_unstable();
-        // The requests are sent at once, and answered in this order. So each record is read while the next ones are on their way.
+        // The requests are sent at once, and the responses come in this order. So each record is read while the next ones are on their way.
         let nodes = nodes.into_iter();
         let nodes = nodes.map(|(name, _, node)| (name, self.client.get_data(&self.path(node))));
         let nodes: Vec<_> = nodes.collect();
-        let (mut nodes, mut record) = (nodes.into_iter().peekable(), Vec::new());
+        let mut nodes = nodes.into_iter().peekable();
+        let (mut record, mut was_written, mut is_denied) = (Vec::new(), false, false);
         while let Some((name, content)) = nodes.next() {
-            record.extend(content.await?.0);
+            match content.await {
+                Ok((content, stat)) => {
+                    // A node is created before the transaction that fills it.
+                    was_written |= stat.version > 0 || !content.is_empty();
+                    record.extend(content);
+                }
+                Err(zk::Error::NoAuth) => is_denied = true,
+                Err(error) => return Err(error.into()),
+            }
             if nodes.peek().is_some_and(|(next, _)| *next == name) {
                 continue;
             }
-            // A node is created before the transaction that fills it.
-            if !record.is_empty() {
-                state.restore(name, &record).map_err(|error| {
-                    let path = self.path(name);
-                    Trouble::Unusable(format!("cannot read {path} in ZooKeeper: {error}"))
-                })?;
+            let restored = match (is_denied, was_written) {
+                (true, _) => Err("its ACL does not allow that".to_owned()),
+                (false, true) => state.restore(name, &record),
+                (false, false) => Ok(()),
+            };
+            if let Err(error) = restored {
+                let consequence = state.mark_unreadable(name, error.clone());
+                tracing::error!(
+                    "cannot read {} in ZooKeeper, because {error}; {consequence}",
+                    self.path(name)
+                );
             }
-            record.clear();
+            (record, was_written, is_denied) = (Vec::new(), false, false);
         }
+        state.complete_restore();
         Ok(())
     }
 
     /// Stores changes. After an error it is not known whether they were stored.
-    pub async fn commit(&mut self, changes: Vec<Change>) -> Result<(), zk::Error> {
+    pub async fn commit(&mut self, changes: Vec<Change>) -> Result<(), StorageError> {
         let mut transactions = vec![Vec::new()];
         let mut size = 0;
         for (name, content) in changes.into_iter().flat_map(|change| self.divide(change)) {
@@ -181,18 +165,19 @@ impl Store {
         let options = zk::CreateMode::Persistent.with_acls(self.acl);
         let (label, parts) = (Uuid::new_v4().to_string(), transactions.len());
         let journal = Journal { label, parts };
-        for (path, transaction) in self.parts_of(&journal).iter().zip(&transactions) {
+        for (part, transaction) in transactions.iter().enumerate() {
+            let path = &self.part_of(&journal, part);
             let text = |content: &Option<Vec<u8>>| content.as_ref().map(|content| STANDARD.encode(content));
             let changes = transaction.iter().map(|(name, content)| (name, text(content)));
             let part = encode(&changes.collect::<Vec<_>>());
-            self.client.create(path, &part, &options).await?;
+            retry(|_| create(self.client.create(path, &part, &options))).await?;
         }
         self.transact(&[(JOURNAL.to_owned(), Some(encode(&journal)))])
             .await?;
         for transaction in &transactions {
             self.transact(transaction).await?;
         }
-        self.clear_journal(&journal).await
+        self.clear_journal().await
     }
 
     /// Divides a change of a large record into those of its nodes.
@@ -206,80 +191,130 @@ impl Store {
             .enumerate()
             .map(|(part, content)| (node(part), Some(content.to_vec())))
             .collect();
-        let rest = (changes.len()..).map(node);
-        changes.extend(
-            rest.take_while(|node| self.nodes.contains(node))
-                .map(|node| (node, None)),
-        );
+        let written: BTreeSet<String> = changes.iter().map(|(node, _)| node.clone()).collect();
+        let prefix = format!("{name}~");
+        let further = self.nodes.range(prefix.clone()..);
+        let further = further.take_while(|node| node.starts_with(&prefix));
+        let rest = self.nodes.get(&name).into_iter().chain(further);
+        let rest = rest.filter(|node| !written.contains(*node));
+        changes.extend(rest.map(|node| (node.clone(), None)));
         changes
     }
 
     /// Makes all of these changes, or none.
-    async fn transact(&mut self, changes: &[Change]) -> Result<(), zk::Error> {
+    async fn transact(&mut self, changes: &[Change]) -> Result<(), StorageError> {
+        retry(|is_repeated| self.send_transaction(changes, is_repeated)).await?;
+        for (name, content) in changes {
+            if content.is_some() {
+                self.nodes.insert(name.clone());
+            } else {
+                self.nodes.remove(name);
+            }
+        }
+        Ok(())
+    }
+
+    async fn send_transaction(&self, changes: &[Change], is_repeated: bool) -> Result<(), zk::Error> {
         let options = zk::CreateMode::Persistent.with_acls(self.acl);
         let changes: Vec<_> = changes
             .iter()
-            .map(|(name, content)| (name, self.path(name), content))
+            .map(|(name, content)| (self.nodes.contains(name), self.path(name), content))
             .collect();
         let mut transaction = self.client.new_check_writer(&self.candidacy, None)?;
         let mut created = Vec::new();
-        for (name, path, content) in &changes {
-            if let Some(content) = content {
-                // ZooKeeper 3.4 creates no nodes in the transactions of this client. Empty ones mean nothing to a reader.
-                if self.nodes.insert((*name).clone()) {
-                    created.push(self.client.create(path, &[], &options));
+        for (exists, path, content) in &changes {
+            // ZooKeeper 3.4 creates no nodes in the transactions of this client, so they are created before. Empty ones mean nothing to
+            // a reader. That also lets a repetition delete what the attempt before it may have deleted.
+            let may_be_missing = match content {
+                Some(content) => {
+                    transaction.add_set_data(path, content, None)?;
+                    !exists
                 }
-                transaction.add_set_data(path, content, None)?;
-            } else if self.nodes.remove(*name) {
-                transaction.add_delete(path, None)?;
+                None if *exists => {
+                    transaction.add_delete(path, None)?;
+                    is_repeated
+                }
+                None => false,
+            };
+            if may_be_missing {
+                created.push(create(self.client.create(path, &[], &options)));
             }
         }
         // ZooKeeper handles the requests of a session in their order.
         let committed = transaction.commit();
         for created in created {
-            match created.await {
-                Ok(_) | Err(zk::Error::NodeExists) => {}
-                Err(error) => return Err(error),
-            }
+            created.await?;
         }
         committed.await?;
         Ok(())
     }
 
-    fn parts_of(&self, journal: &Journal) -> Vec<String> {
-        let parts = 0..journal.parts;
-        parts
-            .map(|part| self.path(&format!("{JOURNAL}/{}-{part}", journal.label)))
-            .collect()
+    fn part_of(&self, journal: &Journal, part: usize) -> String {
+        self.path(&format!("{JOURNAL}/{}-{part}", journal.label))
     }
 
     /// Makes the changes that a leader before has announced.
-    async fn finish_journal(&mut self) -> Result<(), Trouble> {
+    async fn finish_journal(&mut self) -> Result<(), StorageError> {
         let (announced, _) = self.client.get_data(&self.path(JOURNAL)).await?;
-        let unreadable = |error| Trouble::Unusable(format!("cannot read the journal in ZooKeeper: {error}"));
-        if !announced.is_empty() {
-            let journal: Journal = decode(&announced).map_err(unreadable)?;
-            for path in self.parts_of(&journal) {
-                let (part, _) = self.client.get_data(&path).await?;
-                let changes: Vec<(String, Option<String>)> = decode(&part).map_err(unreadable)?;
-                let content = |text: String| STANDARD.decode(text).unwrap_or_default();
-                let changes = changes.into_iter().map(|(name, text)| (name, text.map(content)));
-                self.transact(&changes.collect::<Vec<_>>()).await?;
+        if announced.is_empty() {
+            return self.delete_journal_parts().await;
+        }
+        if let Some(transactions) = self.read_journal(&announced).await? {
+            for transaction in transactions {
+                self.transact(&transaction).await?;
             }
-            self.clear_journal(&journal).await?;
+        } else {
+            tracing::error!(
+                "cannot read the journal in ZooKeeper: the last change, which was not acknowledged, may have been made only in part"
+            );
         }
-        // These were never announced.
-        for name in self.client.list_children(&self.path(JOURNAL)).await? {
-            zookeeper::delete(&self.client, &self.path(&format!("{JOURNAL}/{name}"))).await?;
-        }
-        Ok(())
+        self.clear_journal().await
     }
 
-    async fn clear_journal(&mut self, journal: &Journal) -> Result<(), zk::Error> {
-        self.transact(&[(JOURNAL.to_owned(), Some(Vec::new()))]).await?;
-        for path in self.parts_of(journal) {
-            zookeeper::delete(&self.client, &path).await?;
+    /// The transactions of a journal, unless it is damaged.
+    async fn read_journal(&self, announced: &[u8]) -> Result<Option<Vec<Vec<Change>>>, zk::Error> {
+        let Ok(journal) = decode::<Journal>(announced) else {
+            return Ok(None);
+        };
+        let mut transactions = Vec::new();
+        for part in 0..journal.parts {
+            let part = match self.client.get_data(&self.part_of(&journal, part)).await {
+                Err(zk::Error::NoNode | zk::Error::BadArguments(_)) => return Ok(None),
+                read => read?.0,
+            };
+            let Ok(changes) = decode::<Vec<(String, Option<String>)>>(&part) else {
+                return Ok(None);
+            };
+            let content = |text: String| STANDARD.decode(text).unwrap_or_default();
+            let changes = changes.into_iter().map(|(name, text)| (name, text.map(content)));
+            transactions.push(changes.collect());
         }
-        Ok(())
+        Ok(Some(transactions))
+    }
+
+    async fn clear_journal(&mut self) -> Result<(), StorageError> {
+        self.transact(&[(JOURNAL.to_owned(), Some(Vec::new()))]).await?;
+        self.delete_journal_parts().await
+    }
+
+    /// Also deletes those that were never announced. It is a transaction, so that they cannot be those of the next leader.
+    async fn delete_journal_parts(&mut self) -> Result<(), StorageError> {
+        let path = self.path(JOURNAL);
+        let parts = retry(|_| self.client.list_children(&path)).await?;
+        let parts: Vec<String> = parts.iter().map(|part| format!("{JOURNAL}/{part}")).collect();
+        if parts.is_empty() {
+            return Ok(());
+        }
+        self.nodes.extend(parts.iter().cloned());
+        let removals: Vec<Change> = parts.into_iter().map(|part| (part, None)).collect();
+        self.transact(&removals).await
+    }
+}
+
+/// Waits for the creation of a node, which may exist already.
+async fn create<T>(request: impl Future<Output = Result<T, zk::Error>>) -> Result<(), zk::Error> {
+    match request.await {
+        Ok(_) | Err(zk::Error::NodeExists) => Ok(()),
+        Err(error) => Err(error),
     }
 }

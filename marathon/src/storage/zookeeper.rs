@@ -6,10 +6,16 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 use zookeeper_client as zk;
 
+use super::error::{StorageError, is_connection_loss};
+
 /// The pause between two attempts to connect.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// Servers grant no shorter sessions anyway, and the client gives up connecting after this time.
+const MIN_SESSION_TIMEOUT: Duration = Duration::from_secs(1);
+/// How often a request is sent before the broken connections count as its own fault. ZooKeeper closes one if a request is too large.
+const MAX_ATTEMPTS: usize = 5;
 
-/// The servers, and a folder in them.
+/// The servers, and a directory in them.
 #[derive(Clone)]
 pub struct Ensemble {
     /// `host:port` of each server. The names are resolved again for each connection.
@@ -20,27 +26,28 @@ pub struct Ensemble {
 }
 
 impl Ensemble {
-    /// Reads `zk://user:password@host:port,…/path`.
+    /// Reads `zk://user:password@host:port,…/path`. The error does not quote it, because of the password.
     pub fn parse(url: &str) -> Result<Self, String> {
-        let parts = url.strip_prefix("zk://").and_then(|rest| rest.split_once('/'));
-        let parts = parts.map(|(hosts, path)| (hosts, path.trim_end_matches('/')));
-        let Some((servers, path)) = parts.filter(|(servers, path)| !servers.is_empty() && !path.is_empty())
-        else {
-            // The address itself may contain a password.
-            return Err("it must have the form zk://host:port,…/path".to_owned());
-        };
-        let (login, hosts) = match servers.rsplit_once('@') {
-            Some((login, _)) if !login.contains(':') => {
-                return Err("before the @, it must have the form user:password".to_owned());
+        let rest = url.strip_prefix("zk://").unwrap_or_default();
+        // A password and a path can both contain `@` and `/`, so the login ends where a list of servers follows.
+        let logins = rest.rmatch_indices('@');
+        let logins = logins.map(|(index, _)| (Some(&rest[..index]), &rest[index + 1..]));
+        let readings = logins.chain([(None, rest)]).filter_map(|(login, rest)| {
+            let (hosts, path) = rest.split_once('/')?;
+            let path = path.trim_end_matches('/');
+            (!path.is_empty() && hosts.split(',').all(is_server)).then_some((login, hosts, path))
+        });
+        match readings.min_by_key(|(_, hosts, _)| !hosts.contains(':')) {
+            None => Err("it must have the form zk://host:port,…/path".to_owned()),
+            Some((Some(login), ..)) if !login.contains(':') => {
+                Err("before the @, it must have the form user:password".to_owned())
             }
-            Some((login, hosts)) => (Some(login.to_owned()), hosts),
-            None => (None, servers),
-        };
-        Ok(Self {
-            hosts: hosts.to_owned(),
-            login,
-            path: format!("/{path}"),
-        })
+            Some((login, hosts, path)) => Ok(Self {
+                hosts: hosts.to_owned(),
+                login: login.map(str::to_owned),
+                path: format!("/{path}"),
+            }),
+        }
     }
 
     /// Below it is all that Marathon stores. `<path>/state` belongs to the original.
@@ -57,11 +64,11 @@ impl Ensemble {
         }
     }
 
-    /// Opens a session. Tries again until a server answers.
+    /// Opens a session. Tries again until a server responds.
     pub async fn connect(&self, session_timeout: Duration) -> zk::Client {
         loop {
             let mut connector = zk::Client::connector()
-                .with_session_timeout(session_timeout)
+                .with_session_timeout(session_timeout.max(MIN_SESSION_TIMEOUT))
                 // The oldest supported protocol: a server of version 3.4 drops connections that ask for a newer one.
                 .with_server_version(3, 4, 8);
             if let Some(login) = &self.login {
@@ -72,6 +79,33 @@ impl Ensemble {
                 Err(error) => tracing::warn!("cannot connect to ZooKeeper at {}: {error}", self.hosts),
             }
             sleep(RETRY_INTERVAL).await;
+        }
+    }
+}
+
+/// Whether this is `host` or `host:port`.
+fn is_server(server: &str) -> bool {
+    let (host, port) = match server.rsplit_once(':') {
+        Some((host, port)) if !server.ends_with(']') => (host, Some(port)),
+        _ => (server, None),
+    };
+    !host.is_empty()
+        && !host.contains('@')
+        && port.is_none_or(|port| port.is_empty() || port.trim().parse::<u16>().is_ok())
+}
+
+/// Repeats requests whose connection breaks. They wait in the client until it has connected again, or its session has ended. `requests`
+/// is told whether it is a repetition, in which case they may have been carried out already.
+pub async fn retry<T, F: Future<Output = Result<T, zk::Error>>>(
+    requests: impl Fn(bool) -> F,
+) -> Result<T, StorageError> {
+    let mut attempt = 1;
+    loop {
+        match requests(attempt > 1).await {
+            Err(error) if !is_connection_loss(&error) => return Err(error.into()),
+            Err(error) if attempt == MAX_ATTEMPTS => return Err(StorageError::Lasting(error)),
+            Err(_) => attempt += 1,
+            Ok(result) => return Ok(result),
         }
     }
 }
@@ -117,6 +151,14 @@ mod tests {
         for (url, expected) in [
             ("zk://a:1,b:2/m/n/", Some((None, "a:1,b:2", "/m/n"))),
             ("zk://u:p@ss@a:1/m", Some((Some("u:p@ss"), "a:1", "/m"))),
+            ("zk://u:p/q@a:1/m", Some((Some("u:p/q"), "a:1", "/m"))),
+            ("zk://u:12/3@a:1/m", Some((Some("u:12/3"), "a:1", "/m"))),
+            ("zk://u:p@x/y@a/m", Some((Some("u:p@x/y"), "a", "/m"))),
+            ("zk://u:p@a:1/m@n/o", Some((Some("u:p"), "a:1", "/m@n/o"))),
+            ("zk://a:1/m@n", Some((None, "a:1", "/m@n"))),
+            ("zk://[::1]:1,b/m", Some((None, "[::1]:1,b", "/m"))),
+            ("zk://u:p/q@a:1", None),
+            ("zk://a:65536/m", None),
             ("zk://u@a:1/m", None),
             ("zk://a:1", None),
             ("zk:///m", None),
@@ -127,6 +169,33 @@ mod tests {
                 .as_ref()
                 .map(|found| (found.login.as_deref(), found.hosts.as_str(), found.path.as_str()));
             assert_eq!(found, expected, "{url}");
+        }
+    }
+
+    #[tokio::test]
+    async fn only_requests_whose_connection_breaks_are_repeated_and_not_for_ever() {
+        for (error, failures, attempts, expected) in [
+            (zk::Error::ConnectionLoss, 4, 5, "Ok(true)"),
+            (zk::Error::ConnectionLoss, 5, 5, "Err(Lasting(ConnectionLoss))"),
+            (
+                zk::Error::SessionExpired,
+                1,
+                1,
+                "Err(Interrupted(SessionExpired))",
+            ),
+            (zk::Error::NoAuth, 1, 1, "Err(Lasting(NoAuth))"),
+        ] {
+            let count = std::cell::Cell::new(0);
+            let result = retry(|is_repeated| {
+                let fails = count.replace(count.get() + 1) < failures;
+                std::future::ready(if fails {
+                    Err(error.clone())
+                } else {
+                    Ok(is_repeated)
+                })
+            });
+            assert_eq!(format!("{:?}", result.await), expected);
+            assert_eq!(count.get(), attempts);
         }
     }
 }

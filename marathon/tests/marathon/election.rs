@@ -7,6 +7,7 @@ use mesoscloud_support::marathon::Site;
 use mesoscloud_support::mesos::Mesos;
 use mesoscloud_support::zookeeper::ZooKeeper;
 use mesoscloud_support::{eventually, free_port, http, seconds};
+use serde_json::{Value, json};
 
 #[tokio::test]
 async fn a_standby_passes_requests_on_to_the_leader() {
@@ -151,4 +152,38 @@ async fn a_marathon_outlives_zookeeper() {
     eventually("nobody leads", seconds(30), unknown).await;
     zookeeper.start_again().await;
     marathon.wait_until_ready().await;
+}
+
+/// marathon-lb sends requests only to tasks that have results, all of which are successes.
+#[tokio::test(flavor = "multi_thread")]
+async fn healthy_tasks_stay_healthy_when_the_leader_changes() {
+    let mesos = Mesos::shared().await;
+    let (first, second) = mesos.site().await.start_pair().await;
+    // It stands in for the ports of the tasks.
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let app = |id: &str, check: Value| json!({"id": id, "cmd": "sleep 600", "cpus": 0.01, "mem": 32, "portDefinitions": [], "healthChecks": [check]});
+    let by_marathon = json!({"protocol": "TCP", "port": port, "intervalSeconds": 60});
+    let by_mesos = json!({"protocol": "COMMAND", "command": {"value": "true"}, "intervalSeconds": 60, "delaySeconds": 0});
+    let apps = [app("/by-marathon", by_marathon), app("/by-mesos", by_mesos)];
+    tokio::join!(first.start_app(&apps[0]), first.start_app(&apps[1]));
+    // The response to a change comes when all that was known before is stored.
+    let headers = [("content-type", "application/json")];
+    let changed = http::send("PUT", first.port, "/v2/groups/empty", &headers, "{}").await;
+    assert!(changed.unwrap().status < 300);
+
+    first.program.send_signal("TERM");
+    let mut responses_of_second = 0;
+    while responses_of_second < 20 {
+        let reply = http::get(second.port, "/v2/apps?embed=apps.tasks").await.unwrap();
+        let shown = reply.json();
+        let apps = shown["apps"].as_array().unwrap().iter();
+        let tasks = apps.flat_map(|app| app["tasks"].as_array().unwrap());
+        let results = tasks.map(|task| task["healthCheckResults"].as_array().unwrap());
+        let healthy =
+            results.filter(|results| !results.is_empty() && results.iter().all(|it| it["alive"] == true));
+        assert_eq!(healthy.count(), 2, "{shown}");
+        responses_of_second += usize::from(reply.header("x-marathon-via").is_none());
+        tokio::time::sleep(seconds(1) / 20).await;
+    }
 }

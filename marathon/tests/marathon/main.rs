@@ -5,9 +5,11 @@
 mod access;
 mod apps;
 mod clients;
+mod connection;
 mod election;
 mod output;
 mod recorded;
 mod registration;
 mod state;
+mod stored;
 mod survival;

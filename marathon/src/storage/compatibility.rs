@@ -1,0 +1,61 @@
+//! Whether this program may use what is in ZooKeeper.
+//!
+//! A release that only adds fields or nodes stays compatible: older ones ignore them, and drop the fields when they write a record. A
+//! release whose data they would damage increases [`REVISION`], and writes it to the node `oldest-writer` before anything else. Release
+//! 1ae1563 does not know that node, but it does not lead if a record has another format than 1 ([`crate::engine::encoding`]).
+
+use zookeeper_client as zk;
+
+use super::error::StorageError;
+use super::zookeeper::Ensemble;
+
+/// The revision of the stored data that this program understands.
+const REVISION: u32 = 1;
+/// Contains the oldest revision that a program must understand in order to write, as a decimal number. Without it, that is 1.
+const OLDEST_WRITER: &str = "oldest-writer";
+
+/// Fails if a newer release has stored data that this one would damage.
+pub async fn check_revision(client: &zk::Client, ensemble: &Ensemble) -> Result<(), StorageError> {
+    let path = format!("{}/{OLDEST_WRITER}", ensemble.state_path());
+    let content = match client.get_data(&path).await {
+        Err(zk::Error::NoNode) => return Ok(()),
+        read => read?.0,
+    };
+    match String::from_utf8_lossy(&content).trim().parse::<u32>() {
+        Ok(oldest) if oldest > REVISION => Err(StorageError::Incompatible(format!(
+            "ZooKeeper has data of a newer release of this Marathon: {path} requires revision {oldest}, and this one has revision \
+             {REVISION}. It has changed nothing. Start the newer release again, or restore a backup from before the upgrade"
+        ))),
+        Ok(_) => Ok(()),
+        Err(_) => {
+            tracing::warn!("ignoring {path} in ZooKeeper, which contains no number");
+            Ok(())
+        }
+    }
+}
+
+/// Fails if the original has apps here. Its data is left alone.
+pub async fn check_no_original_apps(client: &zk::Client, ensemble: &Ensemble) -> Result<(), StorageError> {
+    let list = async |path: String| match client.list_children(&path).await {
+        Err(zk::Error::NoNode) => Ok(Vec::new()),
+        listed => listed,
+    };
+    let path = format!("{}/state", ensemble.path);
+    let names = list(path.clone()).await?;
+    // Marathon up to 1.4 stores everything in one directory, newer ones in directories of directories.
+    let mut has_apps = names
+        .iter()
+        .any(|name| name.starts_with("app:") || name.starts_with("task:"));
+    for directory in ["apps", "instance", "pods"] {
+        for inner in list(format!("{path}/{directory}")).await? {
+            has_apps |= !list(format!("{path}/{directory}/{inner}")).await?.is_empty();
+        }
+    }
+    if has_apps {
+        return Err(StorageError::Incompatible(format!(
+            "ZooKeeper has apps of the original Marathon, in {path}. This one cannot read them, and has changed nothing. To bring \
+             them over, start the original again, and do what marathon/README.md says"
+        )));
+    }
+    Ok(())
+}
