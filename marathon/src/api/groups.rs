@@ -4,85 +4,40 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use axum::response::IntoResponse as _;
-use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::id;
-use mesoscloud_marathon_api::schema;
-use mesoscloud_marathon_api::shared::Shared;
-use mesoscloud_marathon_api::time::Timestamp;
-use serde::ser::{Serialize, SerializeMap as _, Serializer};
+use mesoscloud_marathon_api::{id, schema};
 use serde_json::Value;
 
+use super::app_update::read_version;
+use super::group_view::GroupView;
+use super::parameters::Parameters;
 use super::request::{ApiRequest, ApiResult, deployed, ok, wrong_method};
 use super::views::{AppView, Embed};
 use crate::engine::State;
 use crate::engine::draft::Draft;
 use crate::engine::group_update::check_alone;
-use crate::engine::tree::{Group, ROOT, below, children, is_within};
+use crate::engine::tree::{ROOT, Tree, below, is_within};
 use crate::error::ApiError;
 
 impl ApiRequest {
     /// Handles a request below `/v2/groups`.
     pub async fn answer_groups(&self, path: &[&str]) -> ApiResult {
-        let id = id::resolve(ROOT, &path.join("/"));
+        let path = id::resolve(ROOT, &path.join("/"));
         match self.method() {
-            "GET" => self.read_group(&id).await,
-            "POST" | "PUT" => self.put_group(&id).await,
-            "PATCH" if id != ROOT => self.patch_group(&id).await,
+            "GET" => read(&*self.leader.state.lock().await, &path, &self.parameters),
+            "POST" | "PUT" => self.put_group(&path).await,
+            "PATCH" if path != ROOT => {
+                schema::GROUP.check(&self.json()?)?;
+                patch(&*self.leader.state.lock().await, &path)
+            }
             "DELETE" => {
                 let removal = |draft: &mut Draft<'_>| {
-                    let removed = draft.remove_group(&id).then_some(());
-                    removed.ok_or_else(|| ApiError::unknown_group(&id))
+                    let removed = draft.remove_group(&path).then_some(());
+                    removed.ok_or_else(|| ApiError::unknown_group(&path))
                 };
                 let mut state = self.leader.state.lock().await;
-                Ok(deployed(&self.change(&mut state, id::parent(&id), removal)?))
+                Ok(deployed(&self.change(&mut state, id::parent(&path), removal)?))
             }
             _ => Err(wrong_method()),
-        }
-    }
-
-    /// Shows a group, its apps, the list of its versions, or one of them.
-    async fn read_group(&self, path: &str) -> ApiResult {
-        let state = self.leader.state.lock().await;
-        let embed = Embed::of(self.parameters.embedded());
-        // Groups can be named `apps` and `versions` too, and then these are meant.
-        if state.groups.contains_key(path) {
-            return Ok(ok(&self.view(&state, path, embed)));
-        }
-        let (parent, name) = split(path);
-        match (split(parent), name) {
-            (_, "apps") => {
-                let apps = below(&state.apps, parent).map(|(_, app)| AppView::new(&state, app, embed));
-                Ok(ok(&apps.collect::<Vec<_>>()))
-            }
-            (_, "versions") if state.groups.contains_key(parent) => Ok(ok(&state.history.versions(parent))),
-            (_, "versions") => Err(ApiError::unknown_group(parent).with_details()),
-            ((id, "versions"), version) => {
-                let earlier = state.group_in_version(id, &read_version(version)?)?;
-                Ok(ok(&GroupView {
-                    groups: &earlier.groups,
-                    apps: &earlier.apps,
-                    // Tasks and deployments are those of the present.
-                    ..self.view(&state, id, Embed::default())
-                }))
-            }
-            _ => Err(ApiError::unknown_group(path).with_details()),
-        }
-    }
-
-    /// A group is shown with everything in it, unless the request names what to embed.
-    fn view<'a>(&self, state: &'a State, id: &'a str, embed: Embed) -> GroupView<'a> {
-        let has = |name: &str| {
-            let mut names = self.parameters.embedded().peekable();
-            names.peek().is_none() || names.any(|embedded| embedded == name)
-        };
-        GroupView {
-            state,
-            groups: &state.groups,
-            apps: &state.apps,
-            id,
-            has_groups: has("group.groups"),
-            has_apps: has("group.apps"),
-            embed,
         }
     }
 
@@ -90,25 +45,10 @@ impl ApiRequest {
     async fn put_group(&self, path: &str) -> ApiResult {
         let update = self.json()?;
         schema::GROUP.check(&update)?;
-        let id = id::resolve(path, update["id"].as_str().unwrap_or_default());
         let is_new = self.method() == "POST";
         let mut state = self.leader.state.lock().await;
-        if is_new {
-            check_vacant(&state, &id)?;
-        } else {
-            check_address(path, &id, &update, state.groups.contains_key(&id))?;
-        }
-        let earlier = match update["version"].as_str() {
-            Some(version) => {
-                check_alone(&update, "version")?;
-                let earlier = state.group_in_version(&id, &read_version(version)?);
-                Some(earlier.map_err(|error| ApiError {
-                    status: StatusCode::UNPROCESSABLE_ENTITY,
-                    ..error
-                })?)
-            }
-            None => None,
-        };
+        let id = addressed_group(&state, path, &update, is_new)?;
+        let earlier = earlier_version(&state, &id, &update)?;
         let change = |draft: &mut Draft<'_>| {
             match earlier {
                 Some(earlier) => draft.restore_group(&id, earlier),
@@ -126,17 +66,28 @@ impl ApiRequest {
             deployed(&deployment)
         })
     }
+}
 
-    /// PATCH only ever sets `enforceRole` of a top-level group. Here that is always false, so nothing changes.
-    async fn patch_group(&self, id: &str) -> ApiResult {
-        schema::GROUP.check(&self.json()?)?;
-        if id::parent(id) != ROOT {
-            return Err(ApiError::invalid("/", &format!("{id} is not a top-level group")));
+/// Shows a group, its apps, the list of its versions, or one of them.
+fn read(state: &State, path: &str, parameters: &Parameters) -> ApiResult {
+    // A group that is itself named `apps` or `versions` comes first, because it has no other address.
+    if state.groups.contains_key(path) {
+        return Ok(ok(&GroupView::new(state, path, parameters)));
+    }
+    let (parent, name) = split(path);
+    match (split(parent), name) {
+        (_, "apps") => {
+            let embed = Embed::of(parameters.embedded());
+            let apps = below(&state.apps, parent).map(|(_, app)| AppView::new(state, app, embed));
+            Ok(ok(&apps.collect::<Vec<_>>()))
         }
-        if !self.leader.state.lock().await.groups.contains_key(id) {
-            return Err(ApiError::unknown_group(id).with_details());
+        (_, "versions") if state.groups.contains_key(parent) => Ok(ok(&state.history.versions(parent))),
+        (_, "versions") => Err(ApiError::unknown_group(parent).with_details()),
+        ((id, "versions"), version) => {
+            let earlier = state.group_in_version(id, &read_version(version)?)?;
+            Ok(ok(&GroupView::new(state, id, parameters).in_version(&earlier)))
         }
-        Ok(StatusCode::OK.into_response())
+        _ => Err(ApiError::unknown_group(path).with_details()),
     }
 }
 
@@ -145,75 +96,155 @@ fn split(path: &str) -> (&str, &str) {
     (id::parent(path), path.rsplit('/').next().unwrap_or_default())
 }
 
-/// A version in the notation in which Marathon writes it.
-fn read_version(text: &str) -> Result<String, ApiError> {
-    let time: Timestamp = text.parse().map_err(|_| {
-        let message = format!("Invalid timestamp provided '{text}'. Expecting ISO-8601 datetime string.");
-        ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message)
-    })?;
-    Ok(time.to_string())
+/// PATCH only ever sets `enforceRole` of a top-level group. Here that is always false, so nothing changes.
+fn patch(state: &State, id: &str) -> ApiResult {
+    if id::parent(id) != ROOT {
+        return Err(ApiError::invalid("/", &format!("{id} is not a top-level group")));
+    }
+    if !state.groups.contains_key(id) {
+        return Err(ApiError::unknown_group(id).with_details());
+    }
+    Ok(StatusCode::OK.into_response())
 }
 
-fn check_vacant(state: &State, id: &str) -> Result<(), ApiError> {
-    let message = if state.groups.contains_key(id) {
-        format!("Group {id} is already created. Use PUT to change this group.")
-    } else if state.apps.contains_key(id) {
-        format!("An app with the path {id} already exists.")
-    } else {
-        return Ok(());
-    };
-    Err(ApiError::new(StatusCode::CONFLICT, message))
-}
-
-/// Rejects a PUT to `path` whose body has an `id` that is most likely left over from a copy. As in the original, it can create a group
-/// elsewhere, but here it cannot overwrite one.
-fn check_address(path: &str, id: &str, update: &Value, exists: bool) -> Result<(), ApiError> {
-    let is_relative = update["id"].as_str().is_some_and(|given| !given.starts_with('/'));
+/// The group that a POST (`is_new`) or a PUT to `path` is about. An `id` in the body is relative to the path.
+fn addressed_group(state: &State, path: &str, update: &Value, is_new: bool) -> Result<String, ApiError> {
+    let given = update["id"].as_str().unwrap_or_default();
+    let id = id::resolve(path, given);
+    let exists = state.groups.contains_key(&id);
+    if is_new {
+        let message = if exists {
+            format!("Group {id} is already created. Use PUT to change this group.")
+        } else if state.apps.contains_key(&id) {
+            format!("An app with the path {id} already exists.")
+        } else {
+            return Ok(id);
+        };
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
+    // The id in a PUT is often left over from a copy. As in the original, it can create a group elsewhere, but here it overwrites none.
+    let is_relative = !given.starts_with('/') && id != path && path != ROOT;
     let has_apps = update["apps"].as_array().is_some_and(|apps| !apps.is_empty());
-    let error = if exists && !is_within(id, path) {
+    let error = if exists && !is_within(&id, path) {
         format!("names the group '{id}', but the request is for '{path}'")
-    } else if is_relative && has_apps && path != ROOT && id != path {
+    } else if is_relative && (has_apps || path.ends_with(&id::resolve(ROOT, given))) {
         format!("is relative to '{path}', so it names the group '{id}'. Leave it out, or make it absolute")
     } else {
-        return Ok(());
+        return Ok(id);
     };
     Err(ApiError::invalid("/id", &error))
 }
 
-/// A group as the API shows it, now or in an earlier version.
-#[derive(Clone, Copy)]
-struct GroupView<'a> {
-    state: &'a State,
-    groups: &'a BTreeMap<String, Group>,
-    apps: &'a BTreeMap<String, Shared<App>>,
-    id: &'a str,
-    has_groups: bool,
-    has_apps: bool,
-    embed: Embed,
+/// What a group returns to, if the update names a `version`.
+fn earlier_version(state: &State, id: &str, update: &Value) -> Result<Option<Tree>, ApiError> {
+    let Some(version) = update["version"].as_str() else {
+        return Ok(None);
+    };
+    check_alone(update, "version")?;
+    let earlier = state.group_in_version(id, &read_version(version)?);
+    earlier.map(Some).map_err(|error| ApiError {
+        status: StatusCode::UNPROCESSABLE_ENTITY,
+        ..error
+    })
 }
 
-impl Serialize for GroupView<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let apps = self
-            .has_apps
-            .then(|| children(self.apps, self.id))
-            .into_iter()
-            .flatten();
-        let apps = apps.map(|(_, app)| AppView::new(self.state, app, self.embed));
-        let groups = self.has_groups.then(|| children(self.groups, self.id));
-        let groups = groups.into_iter().flatten().map(|(id, _)| Self { id, ..*self });
-        let mut fields = serializer.serialize_map(None)?;
-        fields.serialize_entry("id", self.id)?;
-        fields.serialize_entry("apps", &apps.collect::<Vec<_>>())?;
-        fields.serialize_entry("groups", &groups.collect::<Vec<_>>())?;
-        fields.serialize_entry("pods", &[(); 0])?;
-        if let Some(group) = self.groups.get(self.id) {
-            fields.serialize_entry("dependencies", &group.dependencies)?;
-            fields.serialize_entry("version", &group.version)?;
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::tests::{body, state, text};
+    use super::*;
+
+    #[test]
+    fn a_path_names_a_group_its_apps_or_its_versions() {
+        let mut state = state();
+        let first = state.version().to_owned();
+        let update = json!({"apps": [], "groups": [{"id": "apps", "apps": [{"id": "c", "cmd": "x"}]}]});
+        let change = state.change("/g", true, |draft| Ok(draft.update_group("/g", &update)?));
+        let second = change.unwrap().version;
+        let earlier = format!("/g/versions/{first}");
+        for (path, query, pointer, expected) in [
+            ("/", "", "/groups/0/groups/0/apps/0/id", json!("/g/apps/c")),
+            ("/", "embed=group.groups", "/apps", json!([])),
+            ("/", "embed=group.apps", "/groups", json!([])),
+            ("/", "embed=group.apps.counts", "/apps", json!([])),
+            (
+                "/",
+                "embed=group.apps&embed=group.apps.counts",
+                "/apps/0/tasksRunning",
+                json!(1),
+            ),
+            ("/apps", "", "/1/id", json!("/g/apps/c")),
+            ("/g/apps", "", "/id", json!("/g/apps")),
+            ("/g/apps/apps", "", "/0/id", json!("/g/apps/c")),
+            ("/g/versions", "", "", json!([second, first])),
+            ("/versions", "", "/0", json!(second)),
+            (&earlier, "", "/apps/0/id", json!("/g/a")),
+            (&earlier, "", "/groups", json!([])),
+            (&earlier.replace('Z', "+00:00"), "", "/version", json!(first)),
+            (
+                &format!("/versions/{first}"),
+                "",
+                "/groups/0/version",
+                json!(first),
+            ),
+        ] {
+            let found = body(read(&state, path, &query.into()));
+            assert_eq!(found.pointer(pointer), Some(&expected), "{path}?{query}");
         }
-        if self.id != ROOT && id::parent(self.id) == ROOT {
-            fields.serialize_entry("enforceRole", &false)?;
+        for (path, status) in [
+            ("/b", 404),
+            ("/nothing/versions", 404),
+            ("/g/versions/2020-01-01T00:00:00.000Z", 404),
+            (&format!("/g/apps/versions/{first}"), 404),
+            ("/g/versions/yesterday", 422),
+        ] {
+            assert_eq!(text(read(&state, path, &"".into())).0, status, "{path}");
         }
-        fields.end()
+    }
+
+    #[test]
+    fn the_id_in_a_body_cannot_overwrite_another_group() {
+        let state = state();
+        let apps = json!([{"id": "a"}]);
+        for (is_new, path, update, expected) in [
+            (false, "/g", json!({"apps": apps}), Ok("/g")),
+            (false, "/g", json!({"id": "/g", "apps": apps}), Ok("/g")),
+            (false, "/", json!({"id": "g", "apps": apps}), Ok("/g")),
+            (false, "/g", json!({"id": "/new", "apps": apps}), Ok("/new")),
+            (false, "/g", json!({"id": "inner"}), Ok("/g/inner")),
+            (false, "/g", json!({"id": "inner", "apps": apps}), Err(422)),
+            (false, "/g", json!({"id": "g", "scaleBy": 2}), Err(422)),
+            (false, "/test", json!({"id": "/g"}), Err(422)),
+            (false, "/test", json!({"id": ".."}), Err(422)),
+            (true, "/g", json!({"id": "inner", "apps": apps}), Ok("/g/inner")),
+            (true, "/test", json!({"id": "/g"}), Err(409)),
+            (true, "/g", json!({"id": "a"}), Err(409)),
+        ] {
+            let found = addressed_group(&state, path, &update, is_new);
+            let found = found.as_deref().map_err(|error| error.status.as_u16());
+            assert_eq!(found, expected, "{path} {update}");
+        }
+    }
+
+    #[test]
+    fn a_rollback_needs_a_known_version_and_nothing_else() {
+        let state = state();
+        for (update, expected) in [
+            (json!({"version": state.version(), "id": "/g"}), Ok(1)),
+            (json!({"version": state.version(), "apps": []}), Err(422)),
+            (json!({"version": "2020-01-01T00:00:00.000Z"}), Err(422)),
+        ] {
+            let found = earlier_version(&state, "/g", &update);
+            let found = found.map(|earlier| earlier.unwrap().apps.len());
+            assert_eq!(found.map_err(|error| error.status.as_u16()), expected, "{update}");
+        }
+    }
+
+    #[test]
+    fn only_a_top_level_group_can_be_patched() {
+        for (id, status) in [("/g", 200), ("/nothing", 404), ("/g/inner", 422)] {
+            assert_eq!(text(patch(&state(), id)).0, status, "{id}");
+        }
     }
 }

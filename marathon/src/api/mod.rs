@@ -4,6 +4,7 @@ mod app_route;
 mod app_update;
 mod apps;
 mod deployments;
+mod group_view;
 mod groups;
 mod info;
 mod json;

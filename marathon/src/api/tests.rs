@@ -32,7 +32,7 @@ fn task_id(app: &str, number: usize) -> String {
 }
 
 /// `/g/a` has the tasks 0 to 3 on the hosts `h0` to `h3`, of which the last is staging. `/b` has one task, and so has `/deleted`.
-fn state() -> State {
+pub fn state() -> State {
     let mut state = State::new(Rules {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
@@ -60,13 +60,13 @@ fn state() -> State {
 }
 
 /// The status and the text of a response.
-fn text(response: impl IntoResponse) -> (u16, String) {
+pub fn text(response: impl IntoResponse) -> (u16, String) {
     let (parts, body) = response.into_response().into_parts();
     let body = body.collect().now_or_never().unwrap().unwrap().to_bytes();
     (parts.status.as_u16(), String::from_utf8(body.into()).unwrap())
 }
 
-fn body(response: impl IntoResponse) -> Value {
+pub fn body(response: impl IntoResponse) -> Value {
     serde_json::from_str(&text(response).1).unwrap()
 }
 

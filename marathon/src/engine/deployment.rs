@@ -50,6 +50,14 @@ pub struct Step {
     pub actions: Vec<Action>,
 }
 
+/// The indexes of the first and the last step that concern an app, and what the last one does.
+#[derive(Debug, Clone, Copy)]
+struct Turn {
+    first: usize,
+    last: usize,
+    kind: ActionKind,
+}
+
 /// A change of apps that is not complete yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Deployment {
@@ -66,9 +74,8 @@ pub struct Deployment {
     /// The apps of the present step that are not done, and what happens to them.
     #[serde(skip)]
     pub open: BTreeMap<String, ActionKind>,
-    /// The indexes of the first and the last step that concern each app.
     #[serde(skip)]
-    turns: BTreeMap<String, (usize, usize)>,
+    turns: BTreeMap<String, Turn>,
     /// About the size of the steps as JSON.
     #[serde(skip)]
     plan_bytes: usize,
@@ -93,9 +100,9 @@ struct Plan {
 }
 
 impl Deployment {
-    /// Plans the change that a completed draft makes.
-    pub fn plan(draft: Draft<'_>, version: String) -> Result<Self, ValidationError> {
-        let steps = plan_steps(&draft)?.into();
+    /// Plans the change that a completed draft makes. It takes the place of those of the `running` deployments that change the same apps.
+    pub fn plan(draft: Draft<'_>, version: String, running: &Deployments) -> Result<Self, ValidationError> {
+        let steps = plan_steps(&draft, running)?.into();
         let (original, target) = draft.into_difference();
         if json_size(&(&original, &target), MAX_CHANGED_BYTES) > MAX_CHANGED_BYTES {
             let error = format!(
@@ -123,8 +130,9 @@ impl Deployment {
     pub fn begin(&mut self) {
         for (index, step) in self.steps.iter().enumerate() {
             for action in &step.actions {
-                let turn = self.turns.entry(action.app.clone()).or_insert((index, index));
-                turn.1 = index;
+                let first = self.turns.get(&action.app).map_or(index, |turn| turn.first);
+                let (last, kind) = (index, action.kind);
+                self.turns.insert(action.app.clone(), Turn { first, last, kind });
             }
         }
         let actions = self.steps.iter().flat_map(|step| &step.actions);
@@ -151,14 +159,21 @@ impl Deployment {
 
     /// Whether it is not yet this app's turn.
     pub fn holds(&self, app: &str) -> bool {
-        self.turns.get(app).is_some_and(|(_, last)| *last > self.current)
+        self.turns.get(app).is_some_and(|turn| turn.last > self.current)
+    }
+
+    /// Whether it has yet to replace tasks of this app.
+    pub fn restarts(&self, app: &str) -> bool {
+        let is_restart = self
+            .turns
+            .get(app)
+            .is_some_and(|turn| turn.kind == ActionKind::Restart);
+        is_restart && (self.holds(app) || self.open.contains_key(app))
     }
 
     /// Whether the present step is the first one that concerns this app.
     pub fn begins_with(&self, app: &str) -> bool {
-        self.turns
-            .get(app)
-            .is_some_and(|(first, _)| *first == self.current)
+        self.turns.get(app).is_some_and(|turn| turn.first == self.current)
     }
 
     /// The event for the beginning or the end of the present step.
@@ -188,7 +203,7 @@ impl Deployment {
 
 /// Deleted apps are stopped first and new ones started without tasks. Then each app is changed after those on which it
 /// depends.
-fn plan_steps(draft: &Draft<'_>) -> Result<Vec<Step>, ValidationError> {
+fn plan_steps(draft: &Draft<'_>, running: &Deployments) -> Result<Vec<Step>, ValidationError> {
     let action = |kind, app: &str| Action {
         kind,
         app: app.to_owned(),
@@ -203,14 +218,21 @@ fn plan_steps(draft: &Draft<'_>) -> Result<Vec<Step>, ValidationError> {
     }
     let mut levels: BTreeMap<usize, Vec<Action>> = BTreeMap::new();
     for (level, id) in dependencies::levels(draft)? {
-        let kind = match (draft.apps.before(id), draft.app(id)) {
-            (Some(old), Some(new))
-                if new.instances > 0
-                    && new.version_info.last_config_change_at != old.version_info.last_config_change_at =>
-            {
-                ActionKind::Restart
-            }
-            _ => ActionKind::Scale,
+        // Scaling with `force` takes over an upgrade that is under way. Otherwise the app would keep its old tasks for good.
+        let is_upgrading = running.of(id).is_some_and(|other| other.restarts(id));
+        let replaces = draft
+            .apps
+            .before(id)
+            .zip(draft.app(id))
+            .is_some_and(|(old, new)| {
+                let is_changed =
+                    new.version_info.last_config_change_at != old.version_info.last_config_change_at;
+                new.instances > 0 && (is_changed || is_upgrading)
+            });
+        let kind = if replaces {
+            ActionKind::Restart
+        } else {
+            ActionKind::Scale
         };
         levels.entry(level).or_default().push(action(kind, id));
     }

@@ -29,7 +29,7 @@ impl State {
         let mut draft = Draft::new(&self.groups, &self.apps);
         change(&mut draft)?;
         draft.complete(&version, &self.service_ports)?;
-        Ok(Deployment::plan(draft, version)?)
+        Ok(Deployment::plan(draft, version, &self.deployments)?)
     }
 
     /// Changes groups and apps. `group` is the one that changes, for the event. With `force`, deployments of the same
@@ -51,7 +51,7 @@ impl State {
         }
         self.apply_groups(&deployment);
         for id in deployment.apps() {
-            self.apply_app(id, deployment.target.apps.get(id));
+            self.apply_app(id, &deployment);
         }
         let effects = &mut self.effects;
         announce_step(effects, &deployment);
@@ -88,8 +88,8 @@ impl State {
     }
 
     /// Replaces the definition of an app, or removes it.
-    fn apply_app(&mut self, id: &str, new: Option<&Shared<App>>) {
-        let old = self.apps.remove(id);
+    fn apply_app(&mut self, id: &str, deployment: &Deployment) {
+        let (old, new) = (self.apps.remove(id), deployment.target.apps.get(id));
         if let Some(old) = &old {
             self.service_ports.remove(old);
         }
@@ -104,11 +104,14 @@ impl State {
         self.wants_offers.insert(id.to_owned());
         let changed_at =
             |app: Option<&Shared<App>>| app.map(|app| app.version_info.last_config_change_at.clone());
-        if changed_at(old.as_ref()) != changed_at(new) {
-            // Scaling alone does not resume an upgrade that was given up.
-            self.halted.remove(id);
+        let is_changed = changed_at(old.as_ref()) != changed_at(new);
+        if is_changed {
             // It may no longer fail.
             self.backoff.reset(id);
+        }
+        // Scaling does not resume an upgrade that was given up.
+        if is_changed || deployment.restarts(id) {
+            self.halted.remove(id);
         }
         if new.is_none() && self.failures.remove(id).is_some() {
             self.effects.changed.insert(Key::Tasks(id.to_owned()));

@@ -172,6 +172,21 @@ fn scaling_does_not_resume_an_upgrade_that_was_given_up() {
 }
 
 #[test]
+fn scaling_with_force_continues_an_upgrade_that_is_under_way() {
+    let mut marathon = Marathon::with_two_tasks();
+    marathon.put("/", &web("new", 2)).unwrap();
+    for instances in [3, 4] {
+        assert_eq!(
+            steps(&marathon.put("/", &web("new", instances)).unwrap()),
+            "Restart /web"
+        );
+        marathon.store();
+        marathon.elect();
+    }
+    assert_eq!(marathon.state.missing_tasks("/web"), 4);
+}
+
+#[test]
 fn a_rollback_keeps_the_tasks_that_the_deployment_has_not_touched() {
     for is_restart in [false, true] {
         let mut marathon = Marathon::with_two_tasks();
