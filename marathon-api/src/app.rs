@@ -9,7 +9,7 @@ use crate::constraint::Constraint;
 use crate::definition::{
     Container, ContainerKind, Docker, Fetch, HealthCheck, KillSelection, Labels, Network, NetworkMode,
     PortDefinition, PortProtocol, ReadinessCheck, ResourceLimits, UnreachableStrategy, UpgradeStrategy,
-    VersionInfo, is_default,
+    VersionInfo,
 };
 use crate::shared::Shared;
 
@@ -101,6 +101,10 @@ pub struct App {
     /// The times of the last changes, by kind.
     #[serde(skip_serializing_if = "is_default")]
     pub version_info: VersionInfo,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl Default for App {

@@ -23,6 +23,6 @@ mod request;
 pub mod schema;
 pub mod selector;
 pub mod shared;
-pub mod support;
+mod support;
 pub mod time;
 pub mod validate;

@@ -6,7 +6,8 @@ use std::hash::Hash;
 
 use crate::app::App;
 use crate::definition::{
-    CheckProtocol, Container, ContainerKind, HealthCheck, Network, NetworkMode, PortDefinition, PortMapping,
+    CheckProtocol, Container, ContainerKind, HealthCheck, Limit, Network, NetworkMode, PortDefinition,
+    PortMapping,
 };
 use crate::id;
 
@@ -40,6 +41,12 @@ pub fn normalize(app: &mut App) {
 pub fn keep_stored_form(app: &mut App, stored: &App) {
     let mut normal = stored.clone();
     normalize(&mut normal);
+    for (number, stored) in numbers(app).zip(numbers(&mut normal)) {
+        // The JSON parser can be off in the last digit of a number such as 0.30000000000000004, each time that it reads it.
+        if (*number - *stored).abs() <= stored.abs() * 1e-12 {
+            *number = *stored;
+        }
+    }
     if is_same_set(&app.constraints, &normal.constraints) {
         app.constraints.clone_from(&stored.constraints);
     }
@@ -61,6 +68,27 @@ pub fn keep_stored_form(app: &mut App, stored: &App) {
     {
         container.docker = stored.docker().cloned();
     }
+}
+
+/// The fields of an app that can have a fraction.
+fn numbers(app: &mut App) -> impl Iterator<Item = &mut f64> {
+    let limits = app
+        .resource_limits
+        .iter_mut()
+        .flat_map(|limits| [&mut limits.cpus, &mut limits.mem]);
+    let limits = limits.filter_map(|limit| match limit {
+        Some(Limit::Amount(amount)) => Some(amount),
+        _ => None,
+    });
+    let always = [
+        &mut app.cpus,
+        &mut app.mem,
+        &mut app.disk,
+        &mut app.backoff_factor,
+        &mut app.upgrade_strategy.maximum_over_capacity,
+        &mut app.upgrade_strategy.minimum_health_capacity,
+    ];
+    always.into_iter().chain(limits)
 }
 
 /// Makes explicit that a check without a port is one of the first port.

@@ -19,12 +19,12 @@ const DFA_CACHE_BYTES: usize = 8 << 10;
 
 /// The escapes that have another meaning in Java, where classes only have ASCII characters.
 const ESCAPES: [(&str, &str); 23] = [
-    ("w", "[[:word:]]"),
-    ("W", "[^[:word:]]"),
+    ("w", "[0-9A-Za-z_]"),
+    ("W", "[^0-9A-Za-z_]"),
     ("d", "[0-9]"),
     ("D", "[^0-9]"),
-    ("s", "[[:space:]]"),
-    ("S", "[^[:space:]]"),
+    ("s", r"[\t-\r\x20]"),
+    ("S", r"[^\t-\r\x20]"),
     ("h", "[[:blank:]]"),
     ("H", "[^[:blank:]]"),
     ("<", "<"),
@@ -84,14 +84,7 @@ fn tree_size(tree: &Expr, overhead: usize) -> usize {
     let children = children.fold(0, usize::saturating_add);
     match tree {
         Expr::Literal { val, casei } => val.len() * if *casei { 4 + overhead } else { 1 },
-        Expr::Delegate { inner, casei }
-            if inner.contains(r"\p") || inner.contains(r"\P") || (*casei && !inner.is_ascii()) =>
-        {
-            let properties = inner.matches(r"\p").count() + inner.matches(r"\P").count();
-            let others = inner.chars().filter(|character| !character.is_ascii()).count();
-            UNICODE_CLASS_SIZE * (properties + if *casei { others } else { 0 })
-        }
-        Expr::Delegate { inner, .. } => overhead + inner.len(),
+        Expr::Delegate { inner, casei } => overhead + class_size(inner, *casei),
         Expr::Repeat { lo, hi, .. } => {
             let copies = if *hi == usize::MAX { *lo } else { *hi };
             children
@@ -102,6 +95,25 @@ fn tree_size(tree: &Expr, overhead: usize) -> usize {
         Expr::Any { .. } => overhead + 20,
         _ => children.saturating_add(overhead + 1),
     }
+}
+
+fn class_size(class: &str, ignores_case: bool) -> usize {
+    let count = |texts: &[&str]| {
+        texts
+            .iter()
+            .map(|text| class.matches(text).count())
+            .sum::<usize>()
+    };
+    let properties = count(&[r"\p", r"\P"]);
+    let has_inner_negation = count(&["[^", "[:^"]) > usize::from(class.starts_with("[^"));
+    // Folding the case visits every character of a class, and again for each class around it and each operation on it.
+    let folds = if ignores_case && (properties > 0 || has_inner_negation || !class.is_ascii()) {
+        let ranges = class.chars().filter(|character| !character.is_ascii()).count();
+        count(&["[", "&&", "--", "~~"]).saturating_sub(1).max(1) * ranges.max(1)
+    } else {
+        0
+    };
+    class.len() + UNICODE_CLASS_SIZE * properties.max(folds)
 }
 
 fn any(tree: &Expr, holds: fn(&Expr) -> bool) -> bool {
@@ -236,6 +248,7 @@ mod tests {
             (r"\p{Alpha}+", "ab", "ä"),
             (r"\p{L}+", "ä", "1"),
             ("[a-z&&[^b]]", "a", "b"),
+            (r"(?i)a[\s\S]", "A ", "B "),
             ("(?i)rack", "RACK", "rock"),
         ] {
             assert_eq!(problem(source), None, "{source}");
@@ -257,6 +270,7 @@ mod tests {
             ("(a{1000}){1000}", "size of 10000"),
             ("(((a{99999}){99999}){99999}){99999}", "size of 10000"),
             (r"\p{L}{50}", "size of 10000"),
+            (r"(?i)[\Wa][\Wb][\Wc]", "size of 10000"),
             (&many_parts, "size of 10000"),
         ] {
             let problem = problem(source).unwrap_or_default();

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 
 use crate::app::App;
 use crate::constraint::Constraint;
-use crate::definition::{self, ContainerKind};
-use crate::error::{ValidationError, Violation};
+use crate::definition::{ContainerKind, Network};
+use crate::error::{ValidationError, Violation, excerpt};
 use crate::normalize::{add_port_index, keep_stored_form, normalize};
 use crate::{id, legacy, schema};
 
@@ -39,36 +39,37 @@ fn read(
     let id = read_id(id, body)?;
     check_constraints(&fields)?;
     let (missing, misplaced) = (missing_in_strategy(&fields), legacy::misplaced(&fields));
-    // The original is inconsistent here, and clients see the difference.
-    let shows_port_index = if base.is_some() {
-        !fields["healthChecks"].is_null()
-    } else {
-        fields["portDefinitions"].get(0).is_some()
-    };
+    let (has_checks, has_definitions) = (
+        !fields["healthChecks"].is_null(),
+        !fields["portDefinitions"][0].is_null(),
+    );
     legacy::replace(&mut fields)?;
 
-    let mut app: App = definition::read(merge(base, fields))?;
+    let mut app: App = serde_json::from_value(merge(base, fields))
+        .map_err(|error| ValidationError::invalid_json("/", &excerpt(error)))?;
     app.id = id;
-    if shows_port_index || (base.is_none() && app.container.is_some() && !app.is_on_host_network()) {
+    // The original shows the default port index of an update's checks, but of an app's only if the app declares ports in today's form.
+    let has_mappings = app.container.is_some() && !app.is_on_host_network();
+    if has_checks && (base.is_some() || has_definitions || has_mappings) {
         app.health_checks.iter_mut().for_each(add_port_index);
     }
     normalize(&mut app);
+    let stored = present.filter(|present| present.id == app.id);
+    if let Some(stored) = stored {
+        keep_stored_form(&mut app, stored);
+    }
 
     // These two rules concern only how the request is written. They do not apply where it repeats what is stored.
-    let stored = present.filter(|present| present.id == app.id);
     if stored.is_none_or(|stored| stored.upgrade_strategy != app.upgrade_strategy) {
         ValidationError::unless_readable(&missing)?;
     }
     if stored.is_none_or(|stored| network_of(stored) != network_of(&app)) {
         ValidationError::unless_valid(&misplaced)?;
     }
-    if let Some(stored) = stored {
-        keep_stored_form(&mut app, stored);
-    }
     Ok(app)
 }
 
-fn network_of(app: &App) -> (&[definition::Network], Option<ContainerKind>) {
+fn network_of(app: &App) -> (&[Network], Option<ContainerKind>) {
     (&app.networks, app.container_kind())
 }
 

@@ -72,12 +72,6 @@ impl HealthCheck {
             CheckProtocol::Http | CheckProtocol::Https | CheckProtocol::MesosHttp | CheckProtocol::MesosHttps
         )
     }
-
-    /// The port to check, for a task with these host ports.
-    pub fn target_port(&self, ports: &[u16]) -> Option<u16> {
-        self.port
-            .or_else(|| ports.get(self.port_index.unwrap_or(0)).copied())
-    }
 }
 
 /// How a health check is made, and by whom.

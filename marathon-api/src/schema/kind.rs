@@ -148,7 +148,7 @@ impl Walk {
                 }
             }
             (Kind::StringOr(kind, _), Value::String(_)) | (Kind::StringOr(_, kind), _) => {
-                self.check(kind, value)
+                self.check(kind, value);
             }
             _ => {}
         }

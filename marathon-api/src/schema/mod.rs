@@ -10,7 +10,6 @@ use serde_json::Value;
 use self::kind::Kind;
 use crate::constraint::Operator;
 use crate::error::{ValidationError, excerpt};
-pub use crate::id::is_well_formed as is_id;
 use crate::limits::{MAX_PATTERN_SIZE, MAX_REQUEST_PATTERN_SIZE};
 use crate::pattern;
 use crate::support::check_support;

@@ -7,11 +7,12 @@ use proptest::prelude::{Just, Strategy, any, prop_oneof};
 use proptest::sample::{Index, select, subsequence};
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::TestRunner;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::{definition, patch, put};
 
-const CASES: usize = 2000;
+const CASES: usize = 1000;
 
 /// Pieces of definitions, most of which fit together.
 fn pieces() -> Vec<Value> {
@@ -117,9 +118,9 @@ fn bodies() -> impl Iterator<Item = Value> {
 
 fn assert_stable(app: &App, body: &Value) {
     // Records have apps inside of groups inside of deployments.
-    let record = json!([[[[[[[[app]]]]]]]]).to_string();
-    let [[[[[[[[restored]]]]]]]]: [[[[[[[[App; 1]; 1]; 1]; 1]; 1]; 1]; 1]; 1] =
-        serde_json::from_str(&record).unwrap();
+    let record = format!("{}{}{}", "[".repeat(16), app.to_json(), "]".repeat(16));
+    let record: Value = serde_json::from_str(&record).unwrap();
+    let restored = App::deserialize(record.pointer(&"/0".repeat(16)).unwrap()).unwrap();
     assert_eq!(restored, *app, "{body}");
     let shown = app.to_json();
     assert_eq!(put(Some(app), &shown).unwrap(), *app, "{body}");

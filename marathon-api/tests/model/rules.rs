@@ -194,7 +194,8 @@ fn an_unsupported_feature_is_named_before_any_other_error() {
 
 #[test]
 fn a_definition_at_a_limit_is_accepted_and_one_beyond_it_is_not() {
-    let cases: [(_, _, fn(usize) -> Value); 4] = [
+    type Entry = fn(usize) -> Value;
+    let cases: [(_, _, Entry); 4] = [
         ("ports", MAX_PORTS, |_| json!(0)),
         ("args", MAX_LIST_ENTRIES, |_| json!("")),
         ("constraints", MAX_CONSTRAINTS, |index| {

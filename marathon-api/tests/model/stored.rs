@@ -80,3 +80,11 @@ fn the_rules_apply_to_what_a_request_changes() {
         );
     }
 }
+
+#[test]
+fn a_number_that_was_read_back_inexactly_is_no_change() {
+    let app = stored(&json!({"cpus": 0.3_f64.next_up(), "resourceLimits": {"mem": 200_f64.next_down()}}));
+    let body = |cpus: f64| definition(&json!({"cpus": cpus, "resourceLimits": {"mem": 200}}));
+    assert_eq!(put(Some(&app), &body(0.3)).unwrap(), app);
+    assert_ne!(put(Some(&app), &body(0.301)).unwrap(), app);
+}
