@@ -1,15 +1,17 @@
 //! What Marathon tells Mesos of a task.
 
+use std::collections::BTreeMap;
+
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::{
-    CheckProtocol, Container, ContainerKind, HealthCheck, IpProtocol, NetworkMode,
+    CheckProtocol, Container, ContainerKind, HealthCheck, IpProtocol, Limit, NetworkMode,
 };
 
 use super::environment::environment;
 use super::ports::{self, Assigned};
 use super::task::Task;
 use crate::mesos::{
-    CheckTarget, CheckedPort, CommandInfo, ContainerInfo, DiscoveryInfo, DiscoveryPort, DiscoveryPorts,
+    self, CheckTarget, CheckedPort, CommandInfo, ContainerInfo, DiscoveryInfo, DiscoveryPort, DiscoveryPorts,
     DockerInfo, DockerNetwork, Empty, Environment, HealthCheckInfo, HttpTarget, Image, ImageName, KeyValue,
     KillPolicy, Labels, MesosInfo, Nanoseconds, NetworkInfo, PortMappingInfo, ShellCommand, TaskInfo,
     TaskResource, Uri, Variable, Visibility, VolumeInfo,
@@ -48,7 +50,7 @@ pub fn task_info(app: &App, task: &Task) -> TaskInfo {
         task_id: (&task.id).into(),
         agent_id: (&task.slave).into(),
         resources: amounts.chain(TaskResource::ports(&task.ports)).collect(),
-        limits: std::collections::BTreeMap::new(),
+        limits: limits(app),
         command: command(app, task, &ports),
         container: app
             .container
@@ -65,6 +67,22 @@ pub fn task_info(app: &App, task: &Task) -> TaskInfo {
         },
         name,
     }
+}
+
+/// The most that a task may use, where that is more than it asks for.
+fn limits(app: &App) -> BTreeMap<&'static str, mesos::Limit> {
+    let limits = app
+        .resource_limits
+        .iter()
+        .flat_map(|limits| [("cpus", limits.cpus), ("mem", limits.mem)]);
+    let limits = limits.filter_map(|(name, limit)| {
+        let value = match limit? {
+            Limit::Unlimited => f64::INFINITY,
+            Limit::Amount(amount) => amount,
+        };
+        Some((name, mesos::Limit { value }))
+    });
+    limits.collect()
 }
 
 /// The ports for service discovery. Those of a container's own network say by labels whose ports they are.

@@ -1,6 +1,6 @@
 //! Marathon as a framework of real masters, when leaders change.
 
-use mesoscloud_support::marathon::Site;
+use mesoscloud_support::marathon::{Marathon, Site};
 use mesoscloud_support::mesos::{Agent, Master, Mesos, new_path, wait_for_leader};
 use mesoscloud_support::{eventually, free_port, http, seconds};
 use serde_json::{Value, json};
@@ -54,6 +54,14 @@ async fn an_app_keeps_running_when_the_leading_master_dies() {
     let mut masters: Vec<Master> = (0..3).map(|_| Master::start(&url, "2", &[])).collect();
     let _agent = Agent::start(&url);
     let leader = wait_for_leader(&masters).await;
+    // A master that does not lead redirects to the one that does.
+    let standby = masters.iter().find(|master| master.port != leader).unwrap();
+    let standby = format!("127.0.0.1:{}", standby.port);
+    let redirected = mesos
+        .site()
+        .await
+        .start_at(free_port(), &[("MARATHON_MASTER", &standby)]);
+    redirected.framework_id().await;
     let marathon = Site::new(&mesos.zookeeper, &path).await.start();
     marathon.wait_until_ready().await;
     // Mesos fetches the file and makes the check.
@@ -61,6 +69,7 @@ async fn an_app_keeps_running_when_the_leading_master_dies() {
     std::fs::write(&file, "fetched").unwrap();
     let mut web = app("/web", 1);
     web["uris"] = json!([file]);
+    web["resourceLimits"] = json!({"cpus": "unlimited", "mem": 64});
     let command = json!({"value": "grep fetched file"});
     web["healthChecks"] =
         json!([{"protocol": "COMMAND", "command": command, "intervalSeconds": 1, "delaySeconds": 0}]);
@@ -141,4 +150,42 @@ async fn a_master_that_asks_for_a_secret_gets_it() {
     // The other one goes on trying: its secret may be mended.
     let info = http::get(marathons[1].port, "/v2/info").await.unwrap().json();
     assert_eq!(info["frameworkId"], Value::Null);
+}
+
+#[tokio::test]
+async fn tasks_of_a_lost_state_are_not_started_twice_and_a_rejection_is_logged() {
+    let mesos = Mesos::shared().await;
+    let (site, name) = (mesos.site().await, ("MARATHON_FRAMEWORK_NAME", "twice"));
+    let mut first = site.start_at(free_port(), &[name]);
+    first.wait_until_ready().await;
+    first.start_app(&app("/web", 1)).await;
+    let framework = first.framework_id().await;
+    first.program.send_signal("TERM");
+    first.program.wait();
+    let logs = async |marathon: &Marathon, text: &str| {
+        eventually(text, seconds(30), async || {
+            marathon.program.log().contains(text).then_some(())
+        })
+        .await;
+        assert!(!marathon.program.log().contains("INFO subscribed"));
+    };
+
+    // Mesos does not let a framework change its principal.
+    let rejected = site.start_at(
+        free_port(),
+        &[name, ("MARATHON_MESOS_AUTHENTICATION_PRINCIPAL", "other")],
+    );
+    logs(&rejected, "principal is not allowed").await;
+    drop(rejected);
+    eventually("the master misses the framework", seconds(30), async || {
+        (mesos.master.framework(&framework).await?["connected"] == false).then_some(())
+    })
+    .await;
+
+    let without_state = mesos.site().await.start_at(free_port(), &[name]);
+    let body = format!("frameworkId={framework}");
+    logs(&without_state, &body).await;
+    let removed = http::send("POST", mesos.master.port, "/master/teardown", &[], &body).await;
+    assert_eq!(removed.unwrap().status, 200);
+    assert_ne!(without_state.framework_id().await, framework);
 }

@@ -1,220 +1,335 @@
-//! The simulated Mesos: a master, its agents and their tasks.
+//! The simulated Mesos: a master, its agents and their tasks. It speaks the JSON of the real one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
+use mesoscloud_marathon_api::time::Timestamp;
 use serde_json::{Value, json};
 
-use super::{AGENTS, World};
+/// Two in each of two racks.
+pub(super) const AGENTS: usize = 4;
 
-pub(super) struct Task {
+struct Task {
     state: &'static str,
-    /// Updates that Marathon has not acknowledged, with their numbers. Only the first one is sent.
-    updates: VecDeque<(String, &'static str)>,
+    /// Whether it fails its health checks.
+    is_sick: bool,
+    /// Whether its executor checks it, and the last result.
+    is_checked: bool,
+    healthy: Option<bool>,
+    /// Statuses that Marathon has not acknowledged. Only the first one is sent.
+    updates: VecDeque<Value>,
 }
 
 impl Task {
-    pub(super) fn is_alive(&self) -> bool {
+    fn is_alive(&self) -> bool {
         matches!(self.state, "TASK_STAGING" | "TASK_RUNNING")
     }
 }
 
 #[derive(Default)]
-pub(super) struct Agent {
+struct Agent {
     /// Whether the present master knows it. Otherwise the master waits for it.
-    pub(super) is_registered: bool,
+    is_registered: bool,
     /// Whether the master has given it up.
-    pub(super) is_lost: bool,
-    pub(super) tasks: BTreeMap<String, Task>,
+    is_lost: bool,
+    declined_until: Timestamp,
+    tasks: BTreeMap<String, Task>,
 }
 
-impl World {
-    pub(super) fn send_updates(&mut self, agent: usize) {
-        for id in self.agents[agent].tasks.keys().cloned().collect::<Vec<_>>() {
-            self.send_update(agent, &id);
+pub(super) struct Mesos {
+    /// What Marathon has not received yet.
+    pub(super) events: VecDeque<Value>,
+    framework: Option<String>,
+    agents: Vec<Agent>,
+    /// Offers that are valid, and their agents.
+    offers: BTreeMap<String, usize>,
+    count: usize,
+}
+
+fn id(value: &Value) -> &str {
+    value["value"].as_str().unwrap()
+}
+
+fn agent_of(about: &Value) -> usize {
+    id(&about["agent_id"])[1..].parse().unwrap()
+}
+
+/// A status as the master makes it.
+fn status(agent: usize, task: &str, state: &str) -> Value {
+    json!({"task_id": {"value": task}, "agent_id": {"value": format!("S{agent}")}, "state": state, "source": "SOURCE_MASTER"})
+}
+
+impl Mesos {
+    pub(super) fn new() -> Self {
+        let agent = || Agent {
+            is_registered: true,
+            ..Agent::default()
+        };
+        Self {
+            events: VecDeque::new(),
+            framework: None,
+            agents: std::iter::repeat_with(agent).take(AGENTS).collect(),
+            offers: BTreeMap::new(),
+            count: 0,
         }
     }
 
-    /// Sends Marathon the state of a task. Only what an agent sends has a number, and is to be acknowledged.
-    fn send_status(&mut self, id: &str, agent: usize, state: &str, number: Option<&str>) {
-        let source = number.map_or("SOURCE_MASTER", |_| "SOURCE_AGENT");
-        let status = json!({
-            "task_id": {"value": id}, "agent_id": {"value": format!("S{agent}")}, "state": state, "uuid": number,
-            "source": source,
-        });
+    fn number(&mut self) -> String {
+        self.count += 1;
+        self.count.to_string()
+    }
+
+    pub(super) fn subscribe(&mut self, framework: Option<&str>) {
+        self.events.clear();
+        self.offers.clear();
+        if self.framework.is_none() || self.framework.as_deref() != framework {
+            assert!(self.alive().is_empty(), "the framework was forgotten");
+            self.framework = Some(self.number());
+        }
+        let subscribed = json!({"framework_id": {"value": self.framework}});
+        self.events
+            .push_back(json!({"type": "SUBSCRIBED", "subscribed": subscribed}));
+        (0..AGENTS).for_each(|agent| self.send_updates(agent));
+    }
+
+    fn ids_on(&self, agent: usize) -> Vec<String> {
+        self.agents[agent].tasks.keys().cloned().collect()
+    }
+
+    fn send(&mut self, status: Value) {
         self.events
             .push_back(json!({"type": "UPDATE", "update": {"status": status}}));
     }
 
-    /// Sends Marathon that a task's agent is unreachable.
-    fn send_absence(&mut self, id: &str, agent: usize) {
-        self.send_status(id, agent, "TASK_LOST", None);
-        if let Some(event) = self.events.back_mut() {
-            event["update"]["status"]["unreachable_time"] = json!({"nanoseconds": 1});
+    fn send_updates(&mut self, agent: usize) {
+        for id in self.ids_on(agent) {
+            self.send_update(agent, &id);
         }
     }
 
     fn send_update(&mut self, agent: usize, id: &str) {
         let about = &self.agents[agent];
         let first = about.tasks.get(id).and_then(|task| task.updates.front());
-        if let Some((number, state)) = first.filter(|_| about.is_registered).cloned() {
-            self.send_status(id, agent, state, Some(&number));
+        if let Some(status) = first.filter(|_| about.is_registered).cloned() {
+            self.send(status);
         }
     }
 
-    pub(super) fn change_task(&mut self, agent: usize, id: &str, state: &'static str) {
-        let number = self.number();
-        if let Some(task) = self.agents[agent].tasks.get_mut(id) {
-            task.state = state;
-            task.updates.push_back((number, state));
+    fn change_task(&mut self, agent: usize, id: &str, state: &'static str, healthy: Option<bool>) {
+        let mut update = status(agent, id, state);
+        (update["uuid"], update["source"], update["healthy"]) =
+            (json!(self.number()), json!("SOURCE_EXECUTOR"), json!(healthy));
+        let task = self.agents[agent].tasks.get_mut(id).unwrap();
+        (task.state, task.healthy) = (state, healthy);
+        task.updates.push_back(update);
+        if task.updates.len() == 1 {
+            self.send_update(agent, id);
         }
-        self.send_update(agent, id);
     }
 
     /// The present master gets to know an agent, also one that it had given up.
     pub(super) fn register(&mut self, agent: usize) {
-        self.agents[agent].is_registered = true;
-        self.agents[agent].is_lost = false;
+        (self.agents[agent].is_registered, self.agents[agent].is_lost) = (true, false);
         self.send_updates(agent);
     }
 
-    /// The master handles the next call.
-    pub(super) fn answer_call(&mut self) {
-        let Some(call) = self.calls.pop_front() else {
-            return;
-        };
-        let agent_of = |about: &Value| {
-            let id = about["agent_id"]["value"].as_str().unwrap();
-            id[1..].parse::<usize>().unwrap()
-        };
+    /// Handles a call. Returns the tasks that it was asked to launch.
+    pub(super) fn handle(&mut self, call: &Value, now: Timestamp) -> Vec<String> {
         match call["type"].as_str().unwrap() {
-            "ACCEPT" => {
-                let offer = call["accept"]["offer_ids"][0]["value"].as_str().unwrap();
-                let agent = self.offers.remove(offer);
-                let agent = agent.filter(|agent| self.agents[*agent].is_registered);
-                for info in call["accept"]["operations"][0]["launch"]["task_infos"]
-                    .as_array()
-                    .unwrap()
-                {
-                    let id = info["task_id"]["value"].as_str().unwrap();
-                    assert!(
-                        self.restore().tasks.get(id).is_some(),
-                        "{id} was not stored before its launch"
-                    );
-                    if let Some(agent) = agent {
-                        let task = Task {
-                            state: "TASK_STAGING",
-                            updates: VecDeque::new(),
-                        };
-                        let before = self.agents[agent].tasks.insert(id.to_owned(), task);
-                        assert!(before.is_none(), "{id} was launched twice");
-                    } else {
-                        self.send_status(id, agent_of(info), "TASK_LOST", None);
+            "ACCEPT" => return self.launch(&call["accept"]),
+            "DECLINE" => {
+                let duration =
+                    Duration::from_secs(call["decline"]["filters"]["refuse_seconds"].as_u64().unwrap());
+                for offer in call["decline"]["offer_ids"].as_array().unwrap() {
+                    if let Some(agent) = self.offers.remove(id(offer)) {
+                        self.agents[agent].declined_until = now + duration;
                     }
                 }
             }
-            "DECLINE" => {
-                for offer in call["decline"]["offer_ids"].as_array().unwrap() {
-                    self.offers.remove(offer["value"].as_str().unwrap());
-                }
-            }
+            "REVIVE" => self
+                .agents
+                .iter_mut()
+                .for_each(|agent| agent.declined_until = now),
             "KILL" => {
-                let (agent, id) = (
-                    agent_of(&call["kill"]),
-                    call["kill"]["task_id"]["value"].as_str().unwrap(),
-                );
+                let (agent, id) = (agent_of(&call["kill"]), id(&call["kill"]["task_id"]));
                 let known = self.agents[agent].tasks.get(id).map(Task::is_alive);
                 match known.filter(|_| self.agents[agent].is_registered) {
-                    Some(true) => self.change_task(agent, id, "TASK_KILLED"),
+                    Some(true) => self.change_task(agent, id, "TASK_KILLED", None),
                     Some(false) => {}
                     None => self.reconcile(agent, id),
                 }
             }
-            "ACKNOWLEDGE" => {
-                let about = &call["acknowledge"];
-                let (agent, id) = (agent_of(about), about["task_id"]["value"].as_str().unwrap());
-                let tasks = &mut self.agents[agent].tasks;
-                let task = tasks.get_mut(id);
-                let is_next = |task: &&mut Task| {
-                    let next = task.updates.front();
-                    next.is_some_and(|(number, _)| about["uuid"] == *number)
-                };
-                if let Some(task) = task.filter(is_next) {
-                    task.updates.pop_front();
-                    if task.updates.is_empty() && !task.is_alive() {
-                        tasks.remove(id);
-                    }
-                    self.send_update(agent, id);
-                }
-            }
+            "ACKNOWLEDGE" => self.acknowledge(&call["acknowledge"]),
             "RECONCILE" => {
                 let asked = call["reconcile"]["tasks"].as_array().unwrap();
                 for about in asked {
-                    self.reconcile(agent_of(about), about["task_id"]["value"].as_str().unwrap());
+                    self.reconcile(agent_of(about), id(&about["task_id"]));
                 }
-                if asked.is_empty() {
-                    for agent in 0..AGENTS {
-                        for id in self.agents[agent].tasks.keys().cloned().collect::<Vec<_>>() {
-                            self.reconcile(agent, &id);
-                        }
+                for agent in (0..AGENTS).filter(|_| asked.is_empty()) {
+                    for id in self.ids_on(agent) {
+                        self.reconcile(agent, &id);
                     }
                 }
             }
-            _ => {}
+            other => panic!("Mesos has no call {other}"),
+        }
+        Vec::new()
+    }
+
+    fn launch(&mut self, accept: &Value) -> Vec<String> {
+        let agent = self.offers.remove(id(&accept["offer_ids"][0]));
+        let agent = agent.filter(|agent| self.agents[*agent].is_registered);
+        let infos = accept["operations"][0]["launch"]["task_infos"]
+            .as_array()
+            .unwrap();
+        for info in infos {
+            let id = id(&info["task_id"]);
+            let task = Task {
+                state: "TASK_STAGING",
+                is_sick: false,
+                is_checked: info["health_check"].is_object(),
+                healthy: None,
+                updates: VecDeque::new(),
+            };
+            match agent {
+                Some(agent) => assert!(
+                    self.agents[agent].tasks.insert(id.to_owned(), task).is_none(),
+                    "{id} was launched twice"
+                ),
+                None => self.send(status(agent_of(info), id, "TASK_LOST")),
+            }
+        }
+        infos.iter().map(|info| id(&info["task_id"]).to_owned()).collect()
+    }
+
+    fn acknowledge(&mut self, about: &Value) {
+        let (agent, id) = (agent_of(about), id(&about["task_id"]));
+        let tasks = &mut self.agents[agent].tasks;
+        let is_next = |task: &&mut Task| {
+            task.updates
+                .front()
+                .is_some_and(|next| next["uuid"] == about["uuid"])
+        };
+        if let Some(task) = tasks.get_mut(id).filter(is_next) {
+            task.updates.pop_front();
+            if task.updates.is_empty() && !task.is_alive() {
+                tasks.remove(id);
+            }
+            self.send_update(agent, id);
         }
     }
 
     fn reconcile(&mut self, agent: usize, id: &str) {
-        let about = &self.agents[agent];
-        let state = about.tasks.get(id).map_or("TASK_LOST", |task| task.state);
-        if about.is_registered {
-            self.send_status(id, agent, state, None);
-        } else if about.is_lost {
-            self.send_absence(id, agent);
+        let (about, mut status) = (&self.agents[agent], status(agent, id, "TASK_LOST"));
+        match about.tasks.get(id) {
+            _ if about.is_lost => status["unreachable_time"] = json!({"nanoseconds": 1}),
+            _ if !about.is_registered => return,
+            Some(task) => (status["state"], status["healthy"]) = (json!(task.state), json!(task.healthy)),
+            None => {}
         }
+        self.send(status);
     }
 
-    pub(super) fn offer(&mut self) {
-        let agents = (0..AGENTS).filter(|agent| {
-            self.agents[*agent].is_registered && !self.offers.values().any(|other| other == agent)
-        });
+    /// Offers the agents that are neither offered already nor declined.
+    pub(super) fn offer(&mut self, now: Timestamp) {
         let mut offers = Vec::new();
-        for agent in agents.collect::<Vec<_>>() {
+        for agent in 0..AGENTS {
+            let about = &self.agents[agent];
+            if !about.is_registered
+                || about.declined_until > now
+                || self.offers.values().any(|other| *other == agent)
+            {
+                continue;
+            }
             let id = self.number();
-            let amount = |name: &str| json!({"name": name, "scalar": {"value": 1000}});
+            let amount = |name: &str| json!({"name": name, "scalar": {"value": 100_000}});
             let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31099}]}});
             offers.push(json!({
                 "id": {"value": id}, "agent_id": {"value": format!("S{agent}")}, "hostname": format!("h{agent}"),
                 "resources": [amount("cpus"), amount("mem"), ports],
+                "attributes": [{"name": "rack", "text": {"value": format!("r{}", agent / 2)}}],
             }));
             self.offers.insert(id, agent);
         }
-        self.events
-            .push_back(json!({"type": "OFFERS", "offers": {"offers": offers}}));
-    }
-
-    pub(super) fn start_task(&mut self) {
-        let staging = self.tasks().find(|(_, _, task)| task.state == "TASK_STAGING");
-        if let Some((agent, id)) = staging.map(|(agent, id, _)| (agent, id.clone())) {
-            self.change_task(agent, &id, "TASK_RUNNING");
+        if !offers.is_empty() {
+            self.events
+                .push_back(json!({"type": "OFFERS", "offers": {"offers": offers}}));
         }
     }
 
-    fn tasks(&self) -> impl Iterator<Item = (usize, &String, &Task)> {
-        let agents = self.agents.iter().enumerate();
-        agents.flat_map(|(agent, about)| about.tasks.iter().map(move |(id, task)| (agent, id, task)))
+    /// Each agent starts one task. Executors report each failed check, and the first success after one.
+    pub(super) fn run_executors(&mut self) {
+        for agent in 0..AGENTS {
+            let mut can_start = true;
+            for id in self.ids_on(agent) {
+                let task = &self.agents[agent].tasks[&id];
+                let has_result = task.is_checked
+                    && task.updates.is_empty()
+                    && (task.is_sick || task.healthy != Some(true));
+                match task.state {
+                    "TASK_STAGING" if std::mem::take(&mut can_start) => {
+                        self.change_task(agent, &id, "TASK_RUNNING", None)
+                    }
+                    "TASK_RUNNING" if has_result => {
+                        self.change_task(agent, &id, "TASK_RUNNING", Some(!task.is_sick))
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// Whether a task passes a probe. A sick one is still ready.
+    pub(super) fn responds(&self, id: &str, is_about_readiness: bool) -> bool {
+        let mut found = self
+            .agents
+            .iter()
+            .filter(|agent| !agent.is_lost)
+            .filter_map(|agent| agent.tasks.get(id));
+        found.any(|task| task.state == "TASK_RUNNING" && (is_about_readiness || !task.is_sick))
     }
 
     pub(super) fn alive(&self) -> BTreeSet<String> {
-        let alive = self.tasks().filter(|(_, _, task)| task.is_alive());
-        alive.map(|(_, id, _)| id.clone()).collect()
+        let tasks = self.agents.iter().flat_map(|agent| &agent.tasks);
+        tasks
+            .filter(|(_, task)| task.is_alive())
+            .map(|(id, _)| id.clone())
+            .collect()
+    }
+
+    pub(super) fn set_sick(&mut self, id: &str, is_sick: bool) {
+        for task in self.agents.iter_mut().filter_map(|agent| agent.tasks.get_mut(id)) {
+            task.is_sick = is_sick;
+        }
+    }
+
+    /// A task ends by itself.
+    pub(super) fn fail(&mut self, id: &str) {
+        let is_there = |agent: &Agent| agent.tasks.get(id).is_some_and(Task::is_alive);
+        let agent = self.agents.iter().position(is_there).unwrap();
+        self.change_task(agent, id, "TASK_FAILED", None);
     }
 
     /// The master gives up an agent, whose tasks run on.
     pub(super) fn lose_agent(&mut self, agent: usize) {
-        self.agents[agent].is_registered = false;
-        self.agents[agent].is_lost = true;
-        for id in self.agents[agent].tasks.keys().cloned().collect::<Vec<_>>() {
-            self.send_absence(&id, agent);
+        (self.agents[agent].is_registered, self.agents[agent].is_lost) = (false, true);
+        self.agents[agent].declined_until = Timestamp::EPOCH;
+        for id in self.ids_on(agent) {
+            self.reconcile(agent, &id);
         }
+    }
+
+    /// The next master waits for the agents to register again.
+    pub(super) fn replace_master(&mut self) {
+        for agent in &mut self.agents {
+            (agent.is_registered, agent.declined_until) = (false, Timestamp::EPOCH);
+        }
+    }
+
+    /// Ends the framework and its tasks. The next event says so.
+    pub(super) fn remove_framework(&mut self) {
+        self.agents.iter_mut().for_each(|agent| agent.tasks.clear());
+        self.framework = None;
+        self.events = [json!({"type": "ERROR", "error": {"message": "Framework has been removed"}})].into();
     }
 }
