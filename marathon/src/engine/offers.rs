@@ -64,7 +64,7 @@ impl State {
                 app,
                 missing: *missing,
                 demand: Demand::of(app),
-                spread: self.spread(app, None),
+                spread: self.spread(app),
                 open: None,
             };
             if self.take_turn(&mut seeker, &mut candidates) {
@@ -107,19 +107,15 @@ impl State {
         }
     }
 
-    /// Where an app's tasks are for its constraints, `except` for one. Those that are being replaced do not count: otherwise an app with
+    /// Where an app's tasks are for its constraints. Those that are being replaced do not count: otherwise an app with
     /// a task on each agent that it may use could never be changed (`ResourceMatcher.scala`).
-    pub(super) fn spread<'a>(&self, app: &'a App, except: Option<&str>) -> Spread<'a> {
+    fn spread<'a>(&self, app: &'a App) -> Spread<'a> {
         let mut spread = Spread::new(app);
         if app.constraints.is_empty() {
             return spread;
         }
         let replaces = self.replaces(&app.id);
-        for task in self
-            .tasks
-            .of(&app.id)
-            .filter(|task| !task.is_inactive && Some(task.id.as_str()) != except)
-        {
+        for task in self.tasks.of(&app.id).filter(|task| !task.is_inactive) {
             match (is_outdated(app, task), task.killed_at) {
                 (true, _) if replaces => {}
                 (false, None) => spread.add(&task.attributes),

@@ -6,6 +6,7 @@ use mesoscloud_marathon_api::definition::Absence;
 use super::announce::Condition;
 use super::effects::Key;
 use super::plan::is_outdated;
+use super::spread::Spread;
 use super::state::State;
 use super::task::Task;
 use super::victims;
@@ -69,32 +70,28 @@ impl State {
         else {
             return;
         };
-        if is_outdated(app, task) || task.killed_at.is_some() {
-            return;
-        }
-        let spread = self.spread(app, Some(id));
+        let stays = |task: &&Task| !is_outdated(app, task) && task.killed_at.is_none();
+        let mut rivals: Vec<&Task> = self.active_tasks_of(&app.id).into_iter().filter(stays).collect();
+        let mut spread = Spread::new(app);
+        rivals
+            .iter()
+            .filter(|other| other.id != id)
+            .for_each(|other| spread.add(&other.attributes));
         let violated = spread
             .violated(&task.attributes)
             .filter(|constraint| constraint.operator != Operator::GroupBy);
         let fields: Vec<&String> = violated.map(|constraint| &constraint.field).collect();
-        if fields.is_empty() {
+        if fields.is_empty() || !stays(&task) {
             return;
         }
-        let is_rival = |other: &&Task| {
-            !is_outdated(app, other)
-                && fields
-                    .iter()
-                    .all(|field| other.attributes.get(*field) == task.attributes.get(*field))
-        };
-        let rivals: Vec<&Task> = self
-            .active_tasks_of(&app.id)
-            .into_iter()
-            .filter(is_rival)
-            .collect();
-        if rivals.iter().all(|rival| rival.killed_at.is_none())
-            && let Some(victim) = victims::choose(app, rivals, 1)
-                .first()
-                .map(|victim| victim.id.clone())
+        rivals.retain(|other| {
+            fields
+                .iter()
+                .all(|field| other.attributes.get(*field) == task.attributes.get(*field))
+        });
+        if let Some(victim) = victims::choose(app, rivals, 1)
+            .first()
+            .map(|victim| victim.id.clone())
         {
             self.kill_task(&victim);
         }
