@@ -66,11 +66,11 @@ impl History {
 
     /// Records the change from `original` to `target`. Returns the versions of the changes that are forgotten for it.
     pub fn record(&mut self, version: &str, original: &Tree, target: &Tree) -> Vec<String> {
-        let mut forgotten = Vec::new();
-        if !self.is_continuous() {
-            forgotten.extend(std::mem::take(&mut self.changes).into_keys());
-            self.bytes = 0;
-        }
+        let mut forgotten = if self.is_continuous() {
+            Vec::new()
+        } else {
+            self.forget_changes()
+        };
         let undo = Undo {
             version: version.to_owned(),
             groups: replaced(&original.groups, &target.groups),
@@ -96,6 +96,12 @@ impl History {
             forgotten.push(oldest);
         }
         forgotten
+    }
+
+    /// Forgets all changes, and returns their versions.
+    pub fn forget_changes(&mut self) -> Vec<String> {
+        self.bytes = 0;
+        std::mem::take(&mut self.changes).into_keys().collect()
     }
 
     fn is_listed(&self, version: &str) -> bool {

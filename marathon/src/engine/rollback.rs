@@ -11,7 +11,7 @@ use super::effects::Key;
 use super::history::{MAX_BYTES, MAX_CHANGES, MAX_VERSIONS};
 use super::operations::unknown_deployment;
 use super::state::State;
-use super::tree::{Group, ROOT, Tree, below};
+use super::tree::{Group, ROOT, Tree, below, is_within};
 use crate::error::ApiError;
 
 impl State {
@@ -52,6 +52,15 @@ impl State {
 
     /// A group with everything in it, as it was in this version.
     pub fn group_in_version(&self, id: &str, version: &str) -> Result<Tree, ApiError> {
+        for key in self.unreadable.keys() {
+            if let Key::App(part) | Key::Tasks(part) | Key::Group(part) = key
+                && is_within(part, id)
+            {
+                let message =
+                    format!("Group '{id}' has no earlier versions while a record of '{part}' cannot be read");
+                return Err(ApiError::new(StatusCode::NOT_FOUND, message).with_details());
+            }
+        }
         let groups = self.groups.get_key_value(id).into_iter();
         let groups = groups.chain(below(&self.groups, id));
         let apps = below(&self.apps, id);

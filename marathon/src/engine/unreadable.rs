@@ -114,7 +114,16 @@ impl State {
         }
         self.halted.remove(app);
         self.touched.insert(app.to_owned());
+        self.forget_history();
         self.reconcile();
+    }
+
+    /// The earlier versions of groups cannot be restored once an unknown part of them has been replaced.
+    fn forget_history(&mut self) {
+        let forgotten = self.history.forget_changes();
+        self.effects
+            .changed
+            .extend(forgotten.into_iter().map(Key::History));
     }
 
     /// Gives up the unreadable records that a change has replaced.
@@ -140,6 +149,8 @@ impl State {
             } else {
                 if let Key::Deployment(version) = &key {
                     self.effects.changed.insert(Key::Step(version.clone()));
+                } else if matches!(key, Key::Group(_)) {
+                    self.forget_history();
                 }
                 self.unreadable.remove(&key);
                 self.effects.changed.insert(key);

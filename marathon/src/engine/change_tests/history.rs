@@ -163,3 +163,21 @@ fn no_version_is_available_from_before_a_change_that_left_no_record() {
     assert!(!marathon.is_available("/g", &first));
     assert!(marathon.is_available("/g", &later));
 }
+
+#[test]
+fn no_version_is_available_of_which_a_part_is_unreadable() {
+    let tree = json!({"groups": [{"id": "g", "apps": [app("a")]}, {"id": "h"}]});
+    let mut marathon = Marathon::with(&tree);
+    let first = marathon.state.version().to_owned();
+    marathon
+        .state
+        .mark_unreadable("apps/_g_a", "it is damaged".to_owned());
+    marathon.state.complete_restore();
+    assert!(!marathon.is_available("/g", &first));
+    assert!(marathon.is_available("/h", &first));
+    // The app counts as new here, so undoing this change would delete it.
+    marathon.put("/", &tree).unwrap();
+    marathon.store();
+    marathon.elect();
+    assert!(!marathon.is_available("/g", &first));
+}
