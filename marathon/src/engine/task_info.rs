@@ -372,6 +372,17 @@ mod tests {
                 json!(2),
             ),
             (
+                json!({"healthChecks": [{"protocol": "MESOS_TCP", "maxConsecutiveFailures": 0}]}),
+                "/health_check/consecutive_failures",
+                json!(i32::MAX),
+            ),
+            (
+                json!({"resourceLimits": {"cpus": "unlimited", "mem": 256}}),
+                "/limits",
+                json!({"cpus": {"value": "Infinity"}, "mem": {"value": 256.0}}),
+            ),
+            (json!({"tty": true}), "/container/tty_info", json!({})),
+            (
                 json!({"taskKillGracePeriodSeconds": 5}),
                 "/kill_policy/grace_period/nanoseconds",
                 json!(5_000_000_000_u64),

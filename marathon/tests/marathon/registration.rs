@@ -69,7 +69,6 @@ async fn an_app_keeps_running_when_the_leading_master_dies() {
     std::fs::write(&file, "fetched").unwrap();
     let mut web = app("/web", 1);
     web["uris"] = json!([file]);
-    web["resourceLimits"] = json!({"cpus": "unlimited", "mem": 64});
     let command = json!({"value": "grep fetched file"});
     web["healthChecks"] =
         json!([{"protocol": "COMMAND", "command": command, "intervalSeconds": 1, "delaySeconds": 0}]);
