@@ -40,7 +40,9 @@ pub use crate::ui::page;
 const FAREWELL: Duration = Duration::from_secs(1);
 
 /// Runs a Marathon with the arguments and the environment of the process.
-#[tokio::main]
+// Most work needs the state, which one thread has at a time. More threads would only cost memory: the allocator keeps for each of them
+// what its largest request has taken.
+#[tokio::main(worker_threads = 2)]
 pub async fn main() -> ExitCode {
     tracing_subscriber::fmt()
         .with_target(false)

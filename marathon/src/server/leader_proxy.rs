@@ -221,7 +221,7 @@ impl LeaderProxy {
             let message = format!("this request has waited for others for {TURN_TIMEOUT:?}; try again");
             ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
         })?;
-        // With a single thread, a queue of expensive requests would otherwise starve the session with ZooKeeper.
+        // A queue of expensive requests could otherwise keep the runtime from polling the connection to ZooKeeper.
         yield_now().await;
         Ok(turn)
     }
