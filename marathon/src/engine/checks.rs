@@ -12,7 +12,7 @@ use super::effects::Key;
 use super::health::{Consequence, Verdict};
 use super::plan::is_outdated;
 use super::probe::{Outcome, Probe, ProbeKind, Purpose};
-use super::readiness::{LastResponse, ReadinessResult};
+use super::readiness::{self, LastResponse, ReadinessResult};
 use super::state::State;
 use super::task::Task;
 use crate::mesos::{Call, TaskState};
@@ -66,10 +66,7 @@ impl State {
         let mut due = Vec::new();
         for app in apps {
             let check = &app.readiness_checks[0];
-            let index = app
-                .ports()
-                .iter()
-                .position(|port| port.name == Some(&check.port_name));
+            let index = readiness::checked_port(&app);
             let tasks = self.tasks.of_mut(&app.id);
             for task in
                 tasks.filter(|task| task.is_running() && task.readiness.is_some() && !is_outdated(&app, task))

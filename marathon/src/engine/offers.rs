@@ -14,6 +14,7 @@ use super::place::{self, Place};
 use super::plan::is_outdated;
 use super::ports;
 use super::queue::{Reason, Reasons};
+use super::readiness;
 use super::spread::Spread;
 use super::state::State;
 use super::task::Task;
@@ -186,7 +187,7 @@ impl State {
             ports,
             checks: app.health_checks.clone(),
             health: vec![Health::pending(); app.health_checks.len()],
-            readiness: app.readiness_checks.first().map(|_| Box::default()),
+            readiness: readiness::checked_port(app).map(|_| Box::default()),
             staged_at: self.now,
             ..Task::default()
         };

@@ -155,7 +155,7 @@ impl Attempt {
         match known {
             Ok(index) => self.refused[index] = (Arc::clone(offer), reasons, now),
             Err(index) if self.refused.len() < MAX_REFUSED => {
-                self.refused.insert(index, (Arc::clone(offer), reasons, now))
+                self.refused.insert(index, (Arc::clone(offer), reasons, now));
             }
             Err(_) => {}
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::ReadinessCheck;
 use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -55,6 +56,13 @@ impl<'a> ReadinessResult<'a> {
             last_response: readiness.and_then(|it| it.last_response.as_ref()),
         })
     }
+}
+
+/// The index of the port that an app's readiness check asks. Earlier releases accepted a check of a port that does not exist; no task
+/// waits for such a check.
+pub fn checked_port(app: &App) -> Option<usize> {
+    let name = app.readiness_checks.first()?.port_name.as_str();
+    app.ports().iter().position(|port| port.name == Some(name))
 }
 
 impl Readiness {

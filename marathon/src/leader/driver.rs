@@ -11,6 +11,7 @@ use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue, LOCATION};
 use hyper::{Response, StatusCode};
+use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, interval_at, sleep, timeout, timeout_at};
 
@@ -18,7 +19,7 @@ use super::http::{HttpClient, http_client};
 use super::leadership::Leader;
 use super::masters::{Master, Masters};
 use crate::engine::State;
-use crate::mesos::{Call, Decoder, Event, FrameworkInfo, Frameworks, Id, Request};
+use crate::mesos::{Agents, Call, Decoder, Event, FrameworkInfo, Frameworks, Id, Request};
 
 /// After a failure, Marathon waits for a random part of this before it subscribes again. The time doubles with each attempt, up to the
 /// longest.
@@ -33,8 +34,11 @@ const RECONCILE_DELAY: Duration = Duration::from_secs(15);
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(600);
 /// By this header, calls name the subscription to which they belong.
 const STREAM_ID: &str = "mesos-stream-id";
-/// The largest list of frameworks, and the largest error message.
-const MAX_FRAMEWORKS_BYTES: usize = 32 << 20;
+/// How long a first registration waits for the agents of a new master, and how often it looks.
+const AGENTS_TIMEOUT: Duration = Duration::from_secs(60);
+const AGENTS_INTERVAL: Duration = Duration::from_millis(500);
+/// The largest list of agents or frameworks, and the largest error message.
+const MAX_LIST_BYTES: usize = 32 << 20;
 const MAX_ERROR_BYTES: usize = 16 << 10;
 
 /// Keeps the framework subscribed to the leading master.
@@ -160,7 +164,9 @@ impl Driver {
             }
         }
         let handle = |state: &mut State| {
-            events.into_iter().for_each(|event| state.handle_event(event));
+            for event in events {
+                state.handle_event(event);
+            }
             // So that no client sees a task running before its deployment is complete.
             state.settle();
         };
@@ -170,18 +176,19 @@ impl Driver {
 
     /// Fails if the master runs tasks of a Marathon whose state is lost. As a new framework, this one would start them a second time.
     async fn check_first_registration(&self, address: &str) -> Result<(), Failure> {
-        let response = self
-            .post(address, "/api/v1", None, Frameworks::REQUEST.into())
-            .await?;
-        let status = response.status();
-        let body = read_body(response, MAX_FRAMEWORKS_BYTES).await;
-        if status == StatusCode::SERVICE_UNAVAILABLE {
-            return Err(format!("{status} {}", String::from_utf8_lossy(&body)).into());
+        // A new master only learns of such tasks from their agents.
+        let deadline = Instant::now() + AGENTS_TIMEOUT;
+        while self
+            .query::<Agents>(address, Agents::REQUEST)
+            .await?
+            .is_some_and(|agents| agents.are_awaited())
+            && Instant::now() < deadline
+        {
+            sleep(AGENTS_INTERVAL).await;
         }
-        // The master may not show its frameworks to this principal.
-        let Ok(frameworks) = serde_json::from_str::<Frameworks>(&String::from_utf8_lossy(&body)) else {
+        let Some(frameworks) = self.query::<Frameworks>(address, Frameworks::REQUEST).await? else {
             tracing::warn!(
-                "cannot check whether Mesos runs tasks of an earlier Marathon: the master responds with {status}"
+                "cannot check whether Mesos runs tasks of an earlier Marathon: the master does not list its frameworks"
             );
             return Ok(());
         };
@@ -195,6 +202,20 @@ impl Driver {
             )
             .into()),
         }
+    }
+
+    /// Makes a request of the operator API. A master may not let this principal see the result.
+    async fn query<T: DeserializeOwned>(
+        &self,
+        address: &str,
+        request: &'static str,
+    ) -> Result<Option<T>, Failure> {
+        let response = self.post(address, "/api/v1", None, request.into()).await?;
+        if response.status() == StatusCode::SERVICE_UNAVAILABLE {
+            return Err(describe(response).await.into());
+        }
+        let body = read_body(response, MAX_LIST_BYTES).await;
+        Ok(serde_json::from_str(&String::from_utf8_lossy(&body)).ok())
     }
 
     async fn framework(&self) -> Option<Id> {

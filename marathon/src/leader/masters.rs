@@ -45,7 +45,7 @@ impl Masters {
         match self {
             Self::Single(address) => {
                 detected.send_replace(Some((String::new(), address)));
-                std::future::pending().await
+                std::future::pending::<()>().await;
             }
             Self::Elected(masters) => loop {
                 let client = masters.connect(session_timeout).await;

@@ -4,16 +4,16 @@
 
 mod call;
 mod event;
-mod frameworks;
 mod launch;
 mod offer;
+mod operator;
 mod record_io;
 mod values;
 
 pub use self::call::{Call, Filters, FrameworkInfo, Request, TaskRef};
 pub use self::event::{Event, Source, TaskState, TaskStatus};
-pub use self::frameworks::Frameworks;
 pub use self::launch::*;
 pub use self::offer::{Attribute, Offer};
+pub use self::operator::{Agents, Frameworks};
 pub use self::record_io::Decoder;
 pub use self::values::{Amount, Id, Nanoseconds, Range};

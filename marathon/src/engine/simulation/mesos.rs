@@ -268,10 +268,10 @@ impl Mesos {
                     && (task.is_sick || task.healthy != Some(true));
                 match task.state {
                     "TASK_STAGING" if std::mem::take(&mut can_start) => {
-                        self.change_task(agent, &id, "TASK_RUNNING", None)
+                        self.change_task(agent, &id, "TASK_RUNNING", None);
                     }
                     "TASK_RUNNING" if has_result => {
-                        self.change_task(agent, &id, "TASK_RUNNING", Some(!task.is_sick))
+                        self.change_task(agent, &id, "TASK_RUNNING", Some(!task.is_sick));
                     }
                     _ => {}
                 }

@@ -1,4 +1,4 @@
-//! The response to `GET_FRAMEWORKS` of the operator API.
+//! Two responses of the master's operator API.
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -7,11 +7,11 @@ use super::values::Id;
 
 #[derive(Debug, Deserialize)]
 pub struct Frameworks {
-    get_frameworks: List,
+    get_frameworks: FrameworkList,
 }
 
 #[derive(Debug, Deserialize)]
-struct List {
+struct FrameworkList {
     #[serde(default)]
     frameworks: Vec<Framework>,
 }
@@ -43,5 +43,26 @@ impl Frameworks {
             .filter(|it| it.framework_info.name == name);
         let abandoned = named.find(|it| !it.connected && !it.allocated_resources.is_empty());
         abandoned.map(|it| it.framework_info.id.value.as_str())
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub struct Agents {
+    get_agents: AgentList,
+}
+
+#[derive(Debug, Deserialize)]
+struct AgentList {
+    #[serde(default)]
+    recovered_agents: Vec<IgnoredAny>,
+}
+
+impl Agents {
+    /// The request's body.
+    pub const REQUEST: &str = r#"{"type":"GET_AGENTS"}"#;
+
+    /// Whether a new master still waits for agents that the one before knew.
+    pub fn are_awaited(&self) -> bool {
+        !self.get_agents.recovered_agents.is_empty()
     }
 }
