@@ -8,8 +8,6 @@ const FORMAT: u8 = 1;
 const MAX_SIZE: usize = 256 << 20;
 /// LZ4 cannot compress anything by a larger factor.
 const MAX_RATIO: usize = 255;
-/// Values that are nested more deeply are lost when a record has more levels than the parser reads.
-const MAX_DEPTH: usize = 100;
 
 pub fn encode(value: &impl Serialize) -> Vec<u8> {
     // Everything that is stored can be written as JSON.
@@ -39,38 +37,13 @@ pub fn decode<T: DeserializeOwned>(record: &[u8]) -> Result<T, String> {
         ));
     }
     let json = lz4_flex::decompress(compressed, size).map_err(damaged)?;
-    // Release 1ae1563 stored any JSON in `resourceLimits`, to a depth that it could not read back.
     serde_json::from_slice(&json)
-        .or_else(|_| serde_json::from_slice(&without_deep_values(&json)))
         .map_err(|error| format!("its JSON is not as expected at column {}", error.column()))
-}
-
-/// Replaces the lists and objects below [`MAX_DEPTH`] with null.
-fn without_deep_values(json: &[u8]) -> Vec<u8> {
-    let mut kept = Vec::with_capacity(json.len());
-    let (mut depth, mut is_in_string, mut is_escaped) = (0_usize, false, false);
-    for &byte in json {
-        let depth_before = depth;
-        match byte {
-            _ if is_escaped => is_escaped = false,
-            b'\\' => is_escaped = true,
-            b'"' => is_in_string = !is_in_string,
-            b'[' | b'{' if !is_in_string => depth += 1,
-            b']' | b'}' if !is_in_string => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-        if depth.max(depth_before) <= MAX_DEPTH {
-            kept.push(byte);
-        } else if depth_before == MAX_DEPTH {
-            kept.extend(b"null");
-        }
-    }
-    kept
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
 
@@ -97,16 +70,5 @@ mod tests {
     fn the_best_compression_is_within_the_limit() {
         let text = "a".repeat(1 << 20);
         assert_eq!(decode(&encode(&text)), Ok(text));
-    }
-
-    #[test]
-    fn only_what_is_nested_too_deeply_is_lost() {
-        let nested = |depth: usize, value: Value| (0..depth).fold(value, |inner, _| json!([inner]));
-        let brackets = format!("\\\"{}\\", "[".repeat(200));
-        let stored = json!([brackets, nested(200, json!({"]": brackets})), 1]);
-        let expected = json!([brackets, nested(MAX_DEPTH - 1, Value::Null), 1]);
-        assert_eq!(decode(&encode(&stored)), Ok(expected));
-        let readable = nested(MAX_DEPTH + 10, json!(1));
-        assert_eq!(decode(&encode(&readable)), Ok(readable));
     }
 }
