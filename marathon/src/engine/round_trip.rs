@@ -14,7 +14,7 @@ use super::stored_release::{Records, handle, offer, open};
 fn random_app(random: &mut StdRng, id: &str) -> Value {
     let text = *["", "a", "\"\\\n\0", "ü\u{2028}😀", "[{"].choose(random).unwrap();
     let whole = *[0, 1, 2, 60, 2_147_483_647_u64].choose(random).unwrap();
-    let fraction = f64::from(random.random_range(1..=1000)) / 1000.0;
+    let fraction: f64 = random.random_range(0.001..1.0);
     let number = *[0.0, fraction, 1e-300, 1e15].choose(random).unwrap();
     let nested = (0..random.random_range(110..126)).fold(json!(1), |inner, _| json!([inner]));
     let docker = json!({"image": "i", "parameters": [{"key": "k", "value": text}]});

@@ -32,6 +32,10 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(75);
 /// When the master is asked for the state of all tasks. A new one may not know all agents yet.
 const RECONCILE_DELAY: Duration = Duration::from_secs(15);
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(600);
+/// Events are handled in batches if that takes longer than the shortest time. A batch ends after the longest one, or at this size.
+const MIN_BATCH_TIME: Duration = Duration::from_millis(1);
+const MAX_BATCH_TIME: Duration = Duration::from_millis(100);
+const MAX_BATCH_BYTES: usize = 1 << 20;
 /// By this header, calls name the subscription to which they belong.
 const STREAM_ID: &str = "mesos-stream-id";
 /// How long a first registration waits for the agents of a new master, and how often it looks.
@@ -131,6 +135,7 @@ impl Driver {
         let (mut body, mut decoder) = (response.into_body(), Decoder::default());
         let mut deadline = Instant::now() + SILENCE_TIMEOUT;
         let mut reconciliation = interval_at(Instant::now() + RECONCILE_DELAY, RECONCILE_INTERVAL);
+        let mut handling_time = Duration::ZERO;
         // These were meant for the subscription before.
         while self.calls.try_recv().is_ok() {}
         loop {
@@ -142,7 +147,10 @@ impl Driver {
                 frame = timeout_at(deadline, body.frame()) => {
                     let frame = frame.map_err(|_| "no heartbeat")?.ok_or("the connection was closed")?;
                     let bytes = frame.map_err(|error| error.to_string())?.into_data().unwrap_or_default();
+                    let bytes = collect(&mut body, bytes.into(), handling_time).await;
+                    let begun = Instant::now();
                     self.handle(address, decoder.decode(&bytes)?).await?;
+                    handling_time = begun.elapsed();
                     deadline = Instant::now() + SILENCE_TIMEOUT;
                 }
             }
@@ -297,6 +305,19 @@ impl Driver {
             None => Ok(response),
         }
     }
+}
+
+/// Adds what arrives within the time that the last events took. Each batch of events costs as much as their apps have tasks, so one for
+/// each status would be quadratic. The next read finds out if the stream has ended.
+async fn collect(body: &mut Incoming, mut bytes: Vec<u8>, handling_time: Duration) -> Vec<u8> {
+    let deadline = Instant::now() + handling_time.min(MAX_BATCH_TIME);
+    while handling_time >= MIN_BATCH_TIME
+        && bytes.len() < MAX_BATCH_BYTES
+        && let Ok(Some(Ok(frame))) = timeout_at(deadline, body.frame()).await
+    {
+        bytes.extend(frame.into_data().unwrap_or_default());
+    }
+    bytes
 }
 
 /// A response's body. It is empty if it is too large or too slow.

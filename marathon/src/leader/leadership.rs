@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use mesoscloud_marathon_api::time::Timestamp;
 use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use zookeeper_client as zk;
 
 use super::calls::CallQueue;
@@ -27,6 +27,9 @@ use crate::storage::zookeeper::Ensemble;
 
 /// How often the leader looks what is due.
 const TICK: Duration = Duration::from_millis(500);
+/// The shortest and the longest pause after a round that has stored a large record.
+const MIN_PAUSE: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// How many calls and events a round collects before those who cause them have to wait for it.
 const MAX_PENDING_EFFECTS: usize = 10_000;
 /// How long agents may take to accept a connection.
@@ -182,9 +185,9 @@ impl Leader {
         mut waiters: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
     ) {
         let mut next_tick = Instant::now();
+        let mut waiting = Vec::new();
         loop {
             // Their changes were made before they began to wait, so this round stores them.
-            let mut waiting = Vec::new();
             while let Ok(waiter) = waiters.try_recv() {
                 waiting.push(waiter);
             }
@@ -193,6 +196,7 @@ impl Leader {
                 next_tick = Instant::now() + TICK;
             }
             let round = self.decide(is_due, calls.is_behind(Instant::now())).await;
+            let pause = pause_after(&round.records);
             if !round.effects.is_empty() || !waiting.is_empty() {
                 if let Err(error) = self
                     .carry_out(&mut store, &calls, round.records, round.effects)
@@ -203,12 +207,17 @@ impl Leader {
                     self.failure.send_replace(Some(error));
                     return;
                 }
-                for waiter in waiting {
+                for waiter in waiting.drain(..) {
                     let _ = waiter.send(());
                 }
                 for app in round.deleted_apps {
                     self.versions.forget(app, &round.version);
                 }
+            }
+            if let Some(pause) = pause
+                && let Ok(waiter) = timeout(pause, waiters.recv()).await
+            {
+                waiting.extend(waiter);
             }
             let _ = timeout_at(next_tick, self.wake_up.notified()).await;
         }
@@ -264,5 +273,34 @@ impl Leader {
             self.events.publish(kind, fields);
         }
         Ok(())
+    }
+}
+
+/// How long events collect after a round, unless a client waits: a second for each megabyte of its largest record. All tasks of an app are
+/// one record, so with thousands of instances, a round for each status would keep the state locked and ZooKeeper busy.
+fn pause_after(records: &[Change]) -> Option<Duration> {
+    let sizes = records
+        .iter()
+        .filter_map(|(_, record)| record.as_ref().map(Vec::len));
+    let pause = Duration::from_micros(sizes.max()? as u64);
+    (pause >= MIN_PAUSE).then(|| pause.min(MAX_PAUSE))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_large_records_delay_the_next_round() {
+        for (sizes, millis) in [
+            (vec![], None),
+            (vec![2000; 100], None),
+            (vec![2000, 400_000], Some(400)),
+            (vec![3_000_000], Some(1000)),
+        ] {
+            let records = sizes.iter().map(|size| (String::new(), Some(vec![0; *size])));
+            let pause = pause_after(&records.collect::<Vec<_>>());
+            assert_eq!(pause, millis.map(Duration::from_millis), "{sizes:?}");
+        }
     }
 }

@@ -82,9 +82,7 @@ async fn every_stored_app_can_be_read_scaled_restarted_and_deleted() {
         if shown.json()["app"]["version"] != before["version"] {
             failures.push(format!("GET {path}: {}", shown.body));
         }
-        // The release let nobody run an app with readiness checks or limits.
-        let instances = before["instances"].as_u64().unwrap();
-        let scaled = json!({"instances": if instances == 0 { 0 } else { instances + 1 }});
+        let scaled = json!({"instances": before["instances"].as_u64().unwrap() + 1});
         for (method, action, body) in [
             ("PUT", "", scaled),
             ("POST", "/restart", Value::Null),
