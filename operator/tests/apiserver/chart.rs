@@ -42,9 +42,16 @@ async fn the_chart_takes_over_an_installation_and_leaves_the_definitions() {
         apply(&client, &object).await;
     }
     create_namespace(&client, "estate").await;
+    // Helm 4 applies on the server, where the fields of the installation still belong to kubectl.
+    let is_client_side = helm(&server, &["version", "--short"]).unwrap().starts_with("v3.");
+    let force: &[&str] = if is_client_side {
+        &[]
+    } else {
+        &["--force-conflicts"]
+    };
     let install = |options: &[&str]| {
         let install = ["upgrade", "--install", "mesoscloud", "charts/mesoscloud"];
-        helm(&server, &[&install, options].concat())
+        helm(&server, &[&install, force, options].concat())
     };
     for (values, expected) in [
         ("replicas=1", "say where the operator's image is"),
