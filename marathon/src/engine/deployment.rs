@@ -162,6 +162,13 @@ impl Deployment {
         self.turns.get(app).is_some_and(|turn| turn.last > self.current)
     }
 
+    /// Whether it makes the present tasks of this app outdated, or goes on replacing those that are.
+    pub fn reconfigures(&self, app: &str) -> bool {
+        let [before, after] = [&self.original, &self.target]
+            .map(|tree| Some(&tree.apps.get(app)?.version_info.last_config_change_at));
+        before != after || self.restarts(app)
+    }
+
     /// Whether it has yet to replace tasks of this app.
     pub fn restarts(&self, app: &str) -> bool {
         let is_restart = self

@@ -104,14 +104,9 @@ impl State {
         self.wants_offers.insert(id.to_owned());
         let changed_at =
             |app: Option<&Shared<App>>| app.map(|app| app.version_info.last_config_change_at.clone());
-        let is_changed = changed_at(old.as_ref()) != changed_at(new);
-        if is_changed {
+        if changed_at(old.as_ref()) != changed_at(new) {
             // It may no longer fail.
             self.backoff.reset(id);
-        }
-        // Scaling does not resume an upgrade that was given up.
-        if is_changed || deployment.restarts(id) {
-            self.halted.remove(id);
         }
         if new.is_none() && self.failures.remove(id).is_some() {
             self.effects.changed.insert(Key::Tasks(id.to_owned()));

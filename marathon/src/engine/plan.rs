@@ -49,11 +49,11 @@ pub fn plan_tasks(app: &App, tasks: &[&Task], outdated: Outdated) -> TaskPlan {
     let (old, new): (Vec<&Task>, Vec<&Task>) = tasks.iter().copied().partition(is_replaced);
     let (minimum, maximum) = capacity(app);
 
-    let ready = not_killed(&new)
+    let ready: Vec<&Task> = not_killed(&new)
         .filter(|task| task.fitness() == Fitness::Ready)
-        .count();
+        .collect();
     // The fittest are kept, so a healthy task goes only if the minimum is reached by healthy ones.
-    let mut keep = minimum.saturating_sub(ready);
+    let mut keep = minimum.saturating_sub(ready.len());
     if outdated == Outdated::MakeRoom {
         keep = keep.min(
             not_killed(&old)
@@ -61,8 +61,8 @@ pub fn plan_tasks(app: &App, tasks: &[&Task], outdated: Outdated) -> TaskPlan {
                 .count(),
         );
     }
-    let mut kill = surplus(app, &old, keep);
-    kill.extend(surplus(app, &new, instances));
+    let mut kill = surplus(app, &old, &ready, keep);
+    kill.extend(surplus(app, &new, &[], instances));
     let missing = instances.saturating_sub(new.len());
     let room = if old.is_empty() {
         missing
@@ -96,13 +96,13 @@ fn not_killed<'a>(tasks: &[&'a Task]) -> impl Iterator<Item = &'a Task> {
 }
 
 /// The tasks to kill so that only `keep` remain. While it is not known which are the healthy ones, the choice waits.
-fn surplus(app: &App, tasks: &[&Task], keep: usize) -> Vec<String> {
+fn surplus(app: &App, tasks: &[&Task], successors: &[&Task], keep: usize) -> Vec<String> {
     let tasks: Vec<&Task> = not_killed(tasks).collect();
     let count = tasks.len().saturating_sub(keep);
     if count == 0 || keep > 0 && tasks.iter().any(|task| task.fitness() == Fitness::Unknown) {
         return Vec::new();
     }
-    victims::choose(app, tasks, count)
+    victims::choose(app, tasks, successors, count)
         .into_iter()
         .map(|task| task.id.clone())
         .collect()
@@ -190,6 +190,12 @@ mod tests {
                 "{instances} {strategy:?} {tasks}"
             );
         }
+    }
+
+    #[test]
+    fn the_old_task_beside_a_new_one_goes_first() {
+        let app = app(3, (1.0, 1.0), json!({"constraints": [["rack", "UNIQUE"]]}));
+        assert_eq!(plan(&app, "oa ob oc na nb.", Outdated::Replace).0, "oa");
     }
 
     #[test]

@@ -11,6 +11,7 @@ use super::effects::Key;
 use super::history::{MAX_BYTES, MAX_CHANGES, MAX_VERSIONS};
 use super::operations::unknown_deployment;
 use super::state::State;
+use super::task::Fitness;
 use super::tree::{Group, ROOT, Tree, below, is_within};
 use crate::error::ApiError;
 
@@ -42,6 +43,9 @@ impl State {
         }
         let tasks = self.tasks.of(&restored.id);
         let untouched = tasks.filter(|task| (restored_from..undone_from).contains(&&task.version));
+        // The rollback would wait for those that do not serve, so it replaces them.
+        let untouched =
+            untouched.filter(|task| !matches!(task.fitness(), Fitness::Unhealthy | Fitness::Unreachable));
         for id in untouched.map(|task| task.id.clone()).collect::<Vec<_>>() {
             if let Some(task) = self.tasks.get_mut(&id) {
                 version.clone_into(&mut task.version);

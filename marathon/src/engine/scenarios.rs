@@ -477,3 +477,50 @@ fn the_framework_is_forgotten_only_if_the_master_has_removed_it() {
         assert_eq!(state.framework.is_some(), is_kept, "{message}");
     }
 }
+
+fn only_deployment(state: &State) -> String {
+    state.deployments.iter().next().unwrap().id.clone()
+}
+
+#[test]
+fn an_app_that_waits_for_its_turn_launches_no_definition_that_has_never_run() {
+    let apps = |command: &str| json!([{"id": "a", "cmd": command, "cpus": 0.1}, {"id": "b", "cmd": command, "cpus": 0.1, "dependencies": ["a"]}]);
+    let launched = |state: &mut State| {
+        offer(state)
+            .into_iter()
+            .map(|mut task| task["name"].take())
+            .collect::<Vec<_>>()
+    };
+    // The first deployment is replaced before it is the turn of `b`.
+    let mut state = marathon(&apps("first"));
+    let update_both = json!({"apps": apps("second")});
+    state
+        .change("/", true, |draft| Ok(draft.update_group("/", &update_both)?))
+        .unwrap();
+    assert_eq!(start(&mut state).len(), 1);
+    let task = start(&mut state).remove(0);
+    assert_eq!(
+        (&task["name"], &task["command"]["value"]),
+        (&json!("b"), &json!("second"))
+    );
+
+    // Its task ends during the rollback of a change that has never reached it.
+    put(&mut state, &apps("bad"));
+    assert_eq!(launched(&mut state), ["a"]);
+    state.roll_back(&only_deployment(&state)).unwrap();
+    update(&mut state, &task, "TASK_KILLED");
+    assert_eq!(launched(&mut state), [""; 0]);
+}
+
+#[test]
+fn a_rollback_replaces_an_untouched_task_that_is_unhealthy() {
+    let check = json!([{"intervalSeconds": 1, "timeoutSeconds": 1, "maxConsecutiveFailures": 0}]);
+    let app = |command: &str| json!([{"id": "a", "cmd": command, "cpus": 0.1, "healthChecks": check}]);
+    let mut state = marathon(&app("good"));
+    start(&mut state);
+    probe_for(&mut state, 2, &response(200), true);
+    probe_for(&mut state, 2, &response(500), true);
+    put(&mut state, &app("bad"));
+    state.roll_back(&only_deployment(&state)).unwrap();
+    assert_eq!(offer(&mut state).remove(0)["command"]["value"], "good");
+}

@@ -89,6 +89,7 @@ impl State {
             if self.set_aside_because(&id).is_some() {
                 continue;
             }
+            self.review_halt(&id);
             let plan = self.plan_for(&id);
             for task in &plan.kill {
                 self.kill_task(task);
@@ -99,13 +100,36 @@ impl State {
         self.ask_for_offers();
     }
 
+    /// An app whose deployment was given up stays halted until it has all its tasks anyway, or until it has its turn in a deployment that
+    /// replaces them. Scaling does not resume it.
+    fn review_halt(&mut self, id: &str) {
+        if !self.halted.contains(id) || self.held_by(id).is_some() {
+            return;
+        }
+        let is_over = self.apps.get(id).is_none_or(|app| {
+            let is_complete = i32::try_from(self.tasks.count(id)) == Ok(app.instances)
+                && !self.tasks.of(id).any(|task| plan::is_outdated(app, task));
+            is_complete
+                || self
+                    .deployments
+                    .of(id)
+                    .is_some_and(|deployment| deployment.reconfigures(id))
+        });
+        if is_over {
+            self.halted.remove(id);
+            self.effects.changed.insert(Key::App(id.to_owned()));
+        }
+    }
+
     fn plan_for(&self, id: &str) -> TaskPlan {
         let Some(app) = self.apps.get(id) else {
             return plan::end_tasks(&self.tasks_of(id));
         };
         let tasks = self.active_tasks_of(id);
         if self.held_by(id).is_some() {
-            return plan::keep_tasks(self.present(id).map(|before| &**before), app, &tasks);
+            // A definition whose deployment was given up may never have run.
+            let before = self.present(id).filter(|_| !self.halted.contains(id));
+            return plan::keep_tasks(before.map(|before| &**before), app, &tasks);
         }
         if self.is_paused(id) {
             return plan::keep_tasks(Some(app), app, &tasks);

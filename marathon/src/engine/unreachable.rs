@@ -89,7 +89,7 @@ impl State {
                 .iter()
                 .all(|field| other.attributes.get(*field) == task.attributes.get(*field))
         });
-        if let Some(victim) = victims::choose(app, rivals, 1)
+        if let Some(victim) = victims::choose(app, rivals, &[], 1)
             .first()
             .map(|victim| victim.id.clone())
         {

@@ -9,9 +9,9 @@ use mesoscloud_marathon_api::definition::KillSelection;
 
 use super::task::Task;
 
-/// The `count` tasks that an app misses least. The least fit go first; among equally fit ones, those of the largest group of a `GROUP_BY`;
-/// and only then the youngest or the oldest, as the app says.
-pub fn choose<'a>(app: &App, mut tasks: Vec<&'a Task>, count: usize) -> Vec<&'a Task> {
+/// The `count` tasks that an app misses least. The least fit go first; among equally fit ones, those of the largest group of a constraint,
+/// counting the `successors` that have taken their place; and only then the youngest or the oldest, as the app says.
+pub fn choose<'a>(app: &App, mut tasks: Vec<&'a Task>, successors: &[&Task], count: usize) -> Vec<&'a Task> {
     if count == 0 || count >= tasks.len() {
         tasks.truncate(count);
         return tasks;
@@ -21,20 +21,22 @@ pub fn choose<'a>(app: &App, mut tasks: Vec<&'a Task>, count: usize) -> Vec<&'a 
         tasks.reverse();
     }
     tasks.sort_by_key(|task| task.fitness());
-    let grouping = app
-        .constraints
-        .iter()
-        .filter(|constraint| constraint.operator == Operator::GroupBy);
+    let grouping = app.constraints.iter().filter(|constraint| {
+        matches!(
+            constraint.operator,
+            Operator::GroupBy | Operator::Unique | Operator::MaxPer
+        )
+    });
     let fields: Vec<&str> = grouping.map(|constraint| constraint.field.as_str()).collect();
     if fields.is_empty() {
         tasks.truncate(count);
         return tasks;
     }
-    keep_even(&fields, &tasks, count)
+    keep_even(&fields, &tasks, successors, count)
 }
 
 /// Chooses from tasks that are in the order in which they would go without groups.
-fn keep_even<'a>(fields: &[&str], tasks: &[&'a Task], count: usize) -> Vec<&'a Task> {
+fn keep_even<'a>(fields: &[&str], tasks: &[&'a Task], successors: &[&Task], count: usize) -> Vec<&'a Task> {
     // Tasks that are in the same group of every field differ only by that order, so only the first of them is a candidate.
     let (mut numbers, mut sizes) = (BTreeMap::new(), Vec::new());
     let mut alike: BTreeMap<Vec<usize>, Vec<usize>> = BTreeMap::new();
@@ -48,6 +50,14 @@ fn keep_even<'a>(fields: &[&str], tasks: &[&'a Task], count: usize) -> Vec<&'a T
             number
         });
         alike.entry(groups.collect()).or_default().push(index);
+    }
+    for task in successors {
+        for number in fields
+            .iter()
+            .filter_map(|field| numbers.get(&(field, task.attributes.get(*field))))
+        {
+            sizes[*number] += 1;
+        }
     }
     let mut alike: Vec<(Vec<usize>, Vec<usize>)> = alike.into_iter().collect();
     let fitness: Vec<_> = tasks.iter().map(|task| task.fitness()).collect();
