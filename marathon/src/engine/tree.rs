@@ -73,13 +73,13 @@ mod tests {
     #[test]
     fn a_group_does_not_contain_what_only_begins_like_it() {
         let ids = ["/", "/a", "/a-b", "/a.b/c", "/a/b", "/a/b/c", "/a0", "/ab/c"];
-        let map: BTreeMap<String, ()> = ids.iter().map(|id| ((*id).to_owned(), ())).collect();
+        let map = BTreeMap::from(ids.map(|id| (id.to_owned(), id)));
         for group in ids {
-            let found: Vec<&str> = below(&map, group).map(|(id, ())| id.as_str()).collect();
+            let found: Vec<&str> = below(&map, group).map(|(_, id)| *id).collect();
             let expected: Vec<&str> = ids.into_iter().filter(|id| id::is_below(id, group)).collect();
             assert_eq!(found, expected, "{group}");
         }
-        let found: Vec<&String> = children(&map, "/a").map(|(id, ())| id).collect();
+        let found: Vec<&String> = children(&map, "/a").map(|(id, _)| id).collect();
         assert_eq!(found, ["/a/b"]);
     }
 }
