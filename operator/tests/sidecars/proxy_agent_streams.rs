@@ -71,7 +71,13 @@ async fn assert_ends(stream: &mut TcpStream) {
 async fn the_event_stream_of_a_slow_leader_stays_open_until_another_one_leads() {
     let lab = Lab::start(Kind::Marathon, 2).await;
     let (mut stream, _) = open_event_stream(&lab).await;
+    // A check that got a place in the queue would wait for its response for half a minute.
+    lab.disable_checks().await;
     let _full_queue = lab.fakes[0].lose().await;
+    for fake in &lab.fakes {
+        let command = format!("enable health marathon-leader/{}", fake.server.name);
+        assert_eq!(lab.run_command(&command).await.unwrap().trim(), "");
+    }
     lab.wait_until("the connections of its checks time out", async |lab| {
         !lab.is_up("marathon-0").await
     })
