@@ -12,7 +12,7 @@ use mesoscloud_marathon_api::{id, schema};
 use serde_json::Value;
 
 use super::parameters::Parameters;
-use crate::engine::draft::MAX_PER_REQUEST;
+use crate::engine::apps::draft::MAX_PER_REQUEST;
 use crate::error::ApiError;
 
 /// How a request treats the app that is there, or its absence.

@@ -18,10 +18,10 @@ use super::request::{ApiRequest, ApiResult, deployed, listed, ok, wrong_method};
 use super::tasks::{self, Kill};
 use super::views::{AppView, Embed};
 use crate::engine::State;
-use crate::engine::deployment::{Deployment, MAX_CHANGED_BYTES};
-use crate::engine::draft::Draft;
-use crate::engine::size::json_size;
-use crate::engine::tree::below;
+use crate::engine::apps::deployment::{Deployment, MAX_CHANGED_BYTES};
+use crate::engine::apps::draft::Draft;
+use crate::engine::apps::size::json_size;
+use crate::engine::apps::tree::below;
 use crate::error::ApiError;
 
 /// How large the new definitions of one request can be as JSON. Its deployment has the old ones, too.

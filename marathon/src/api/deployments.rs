@@ -6,9 +6,9 @@ use serde::Serialize;
 
 use super::request::{ApiRequest, ApiResult, deployed, ok, wrong_method};
 use crate::engine::State;
-use crate::engine::deployment::{Action, Deployment, Step};
-use crate::engine::operations::unknown_deployment;
-use crate::engine::readiness::ReadinessResult;
+use crate::engine::apps::deployment::{Action, Deployment, Step};
+use crate::engine::handlers::operations::unknown_deployment;
+use crate::engine::tasks::readiness::ReadinessResult;
 
 impl ApiRequest {
     /// Handles `/v2/deployments` and `/v2/deployments/ID`.

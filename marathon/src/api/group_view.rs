@@ -10,7 +10,7 @@ use serde::ser::{Serialize, SerializeMap as _, Serializer};
 use super::parameters::Parameters;
 use super::views::{AppView, Embed};
 use crate::engine::State;
-use crate::engine::tree::{Group, ROOT, Tree, children};
+use crate::engine::apps::tree::{Group, ROOT, Tree, children};
 
 /// A group as the API shows it, now or in an earlier version.
 #[derive(Clone, Copy)]

@@ -13,9 +13,9 @@ use super::parameters::Parameters;
 use super::request::{ApiRequest, ApiResult, deployed, ok, wrong_method};
 use super::views::{AppView, Embed};
 use crate::engine::State;
-use crate::engine::draft::Draft;
-use crate::engine::group_update::check_alone;
-use crate::engine::tree::{ROOT, Tree, below, is_within};
+use crate::engine::apps::draft::Draft;
+use crate::engine::apps::group_update::check_alone;
+use crate::engine::apps::tree::{ROOT, Tree, below, is_within};
 use crate::error::ApiError;
 
 impl ApiRequest {

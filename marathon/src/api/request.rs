@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use super::media_type::{self, JSON};
 use super::parameters::Parameters;
 use crate::engine::State;
-use crate::engine::deployment::Deployment;
-use crate::engine::draft::Draft;
+use crate::engine::apps::deployment::Deployment;
+use crate::engine::apps::draft::Draft;
 use crate::error::ApiError;
 use crate::leader::leadership::Leader;
 

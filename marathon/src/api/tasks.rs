@@ -11,9 +11,9 @@ use super::app_route::wildcard;
 use super::parameters::Parameters;
 use super::request::{ApiRequest, ApiResult, deployed, listed, ok, wrong_method};
 use crate::engine::State;
-use crate::engine::draft::Draft;
-use crate::engine::task::Task;
-use crate::engine::tree::below;
+use crate::engine::apps::draft::Draft;
+use crate::engine::apps::tree::below;
+use crate::engine::tasks::task::Task;
 use crate::error::ApiError;
 
 impl ApiRequest {

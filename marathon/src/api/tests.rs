@@ -17,7 +17,7 @@ use super::app_update::{Mode, Outcome, Update};
 use super::parameters::Parameters;
 use super::tasks::Kill;
 use super::{apps, tasks};
-use crate::engine::task::Task;
+use crate::engine::tasks::task::Task;
 use crate::engine::{Rules, State};
 use crate::error::ApiError;
 

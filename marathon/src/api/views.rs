@@ -5,8 +5,8 @@ use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Serialize, Serializer};
 
 use crate::engine::State;
-use crate::engine::readiness::ReadinessResult;
-use crate::engine::task::{Task, TaskFailure, TaskView};
+use crate::engine::tasks::readiness::ReadinessResult;
+use crate::engine::tasks::task::{Task, TaskFailure, TaskView};
 
 /// What the names in `?embed=` can begin with. The original takes any of these everywhere, or none.
 const PREFIXES: [&str; 3] = ["group.apps.", "apps.", "app."];

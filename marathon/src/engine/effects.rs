@@ -7,7 +7,7 @@ use mesoscloud_marathon_api::shared::Shared;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::deployment::DeploymentEvent;
+use super::apps::deployment::DeploymentEvent;
 use crate::mesos::Call;
 
 /// What is stored under one name, and written anew as a whole.

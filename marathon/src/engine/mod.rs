@@ -5,56 +5,18 @@
 //!
 //! A task counts as running from the moment at which its launch is stored until Mesos says that it has ended. What Mesos has not said yet
 //! is no reason to kill a task, or to launch another one in its place.
+//!
+//! It can be read in this order: [`tasks`], [`apps`], [`scheduling`], [`State`], [`stored`], [`handlers`].
 
-mod announce;
-pub mod backoff;
-#[cfg(test)]
-mod change_tests;
-mod checks;
-mod dependencies;
-pub mod deployment;
-pub mod draft;
+pub mod apps;
 mod effects;
-pub mod encoding;
-mod environment;
-pub mod group_update;
-pub mod health;
-pub mod history;
-mod master;
-mod matcher;
-mod offers;
-pub mod operations;
-mod overlay;
-mod place;
-pub mod plan;
-mod ports;
-pub mod probe;
-mod progress;
-pub mod queue;
-pub mod readiness;
-pub mod records;
-mod rollback;
-#[cfg(test)]
-mod round_trip;
-#[cfg(test)]
-mod scenarios;
-mod service_ports;
-mod settle;
-#[cfg(test)]
-mod simulation;
-pub mod size;
-mod spread;
+pub mod handlers;
+pub mod scheduling;
 mod state;
-mod status;
+pub mod stored;
+pub mod tasks;
 #[cfg(test)]
-mod stored_release;
-pub mod task;
-mod task_info;
-mod tasks;
-pub mod tree;
-mod unreachable;
-mod unreadable;
-mod victims;
+mod tests;
 
 pub use self::effects::{Effects, Key};
 pub use self::state::{Rules, State};

@@ -8,15 +8,15 @@ use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
 use rand::rngs::StdRng;
 
-use super::backoff::Backoff;
-use super::deployment::{Deployment, Deployments};
+use super::apps::deployment::{Deployment, Deployments};
+use super::apps::history::History;
+use super::apps::service_ports::ServicePorts;
+use super::apps::tree::{self, Group};
 use super::effects::{Effects, Key};
-use super::history::History;
-use super::queue::Queue;
-use super::service_ports::ServicePorts;
-use super::task::{Task, TaskFailure};
-use super::tasks::Tasks;
-use super::tree::{self, Group};
+use super::scheduling::backoff::Backoff;
+use super::scheduling::queue::Queue;
+use super::tasks::collection::Tasks;
+use super::tasks::task::{Task, TaskFailure};
 
 /// The settings that matter for decisions.
 #[derive(Debug, Clone, Copy)]

@@ -58,7 +58,7 @@ impl CallQueue {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::task::Task;
+    use crate::engine::tasks::task::Task;
 
     #[test]
     fn a_slow_master_gets_a_bounded_backlog_and_time_to_catch_up() {

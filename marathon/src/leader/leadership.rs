@@ -16,7 +16,7 @@ use super::events::EventBus;
 use super::http::{HttpClient, http_client};
 use super::metrics::{Metrics, Snapshot};
 use super::probe::Prober;
-use crate::engine::records::Change;
+use crate::engine::stored::records::Change;
 use crate::engine::{Effects, Key, Rules, State};
 use crate::mesos::Call;
 use crate::settings::Settings;

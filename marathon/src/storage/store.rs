@@ -1,4 +1,4 @@
-//! The state in ZooKeeper, below `<zk path>/mesoscloud`: a node for each record ([`crate::engine::records`]).
+//! The state in ZooKeeper, below `<zk path>/mesoscloud`: a node for each record ([`crate::engine::stored::records`]).
 //!
 //! All changes that are made together are one transaction. It fails if this Marathon's election node is gone, so a leader can no longer
 //! write when another one leads. Only the leader writes, and it knows which nodes there are. A transaction whose connection breaks is
@@ -21,8 +21,8 @@ use super::compatibility::{check_no_original_apps, check_revision};
 use super::error::StorageError;
 use super::zookeeper::{Ensemble, retry};
 use crate::engine::State;
-use crate::engine::encoding::{decode, encode};
-use crate::engine::records::{Change, DIRECTORIES};
+use crate::engine::stored::encoding::{decode, encode};
+use crate::engine::stored::records::{Change, DIRECTORIES};
 
 /// The largest node and the largest transaction, in bytes. In the journal, they take a third more.
 const MAX_SIZE: usize = 400 * 1024;

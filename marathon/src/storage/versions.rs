@@ -12,7 +12,7 @@ use zookeeper_client as zk;
 use super::error::StorageError;
 use super::retention::{Retention, Version};
 use super::zookeeper::{self, Ensemble, retry};
-use crate::engine::encoding::{decode, encode};
+use crate::engine::stored::encoding::{decode, encode};
 
 /// How many apps or versions are cleaned up at a time. Transactions wait behind these requests.
 const BATCH: usize = 64;

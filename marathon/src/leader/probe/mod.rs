@@ -22,8 +22,8 @@ use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 
 use self::slots::Slots;
-use crate::engine::probe::{Outcome, Probe, ProbeKind};
-use crate::engine::task::Task;
+use crate::engine::tasks::probe::{Outcome, Probe, ProbeKind};
+use crate::engine::tasks::task::Task;
 
 /// How much of a response's body is kept, in bytes.
 const MAX_BODY_SIZE: usize = 16 << 10;
@@ -227,7 +227,7 @@ mod tests {
     use tokio_rustls::TlsAcceptor;
 
     use super::*;
-    use crate::engine::probe::Purpose;
+    use crate::engine::tasks::probe::Purpose;
 
     fn probe_of(listener: &TcpListener, kind: ProbeKind) -> Probe {
         let address = listener.local_addr().unwrap();

@@ -1,0 +1,12 @@
+//! What the state does when something happens: a request, an offer, a status, the result of a check, or the passing of time.
+
+mod announce;
+mod checks;
+mod master;
+mod offers;
+pub mod operations;
+mod progress;
+mod rollback;
+mod settle;
+mod status;
+mod unreachable;

@@ -1,0 +1,218 @@
+//! What becomes of Mesos' offers.
+
+use std::sync::Arc;
+
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::time::Timestamp;
+
+use super::announce::Condition;
+use crate::engine::effects::Key;
+use crate::engine::scheduling::matcher::{Demand, Supply};
+use crate::engine::scheduling::plan::is_outdated;
+use crate::engine::scheduling::queue::{Reason, Reasons};
+use crate::engine::scheduling::spread::Spread;
+use crate::engine::scheduling::task_info::task_info;
+use crate::engine::state::State;
+use crate::engine::tasks::health::Health;
+use crate::engine::tasks::place::{self, Place};
+use crate::engine::tasks::ports;
+use crate::engine::tasks::readiness;
+use crate::engine::tasks::task::Task;
+use crate::mesos::{Call, Filters, Offer, TaskInfo};
+
+/// How many tasks one offer gets at most. What is left of it is offered again at once.
+const TASKS_PER_OFFER: usize = 100;
+/// How many bytes of launches can wait to be stored and sent. Further offers are given back, and come again at once.
+const LAUNCH_BUDGET_BYTES: usize = 8 << 20;
+/// For how many seconds an agent is not offered again, unless there are new tasks.
+const DECLINE_SECONDS: u32 = 120;
+
+/// An offer with the tasks that it gets.
+struct Candidate {
+    offer: Arc<Offer>,
+    place: Shared<Place>,
+    supply: Supply,
+    is_in_maintenance: bool,
+    launched: Vec<TaskInfo>,
+}
+
+/// An app that needs tasks.
+struct Seeker<'a> {
+    app: &'a App,
+    missing: usize,
+    demand: Demand,
+    spread: Spread<'a>,
+    /// The offers that it may still use, by their indexes, and why it has not used each the last time. Before its first turn, all.
+    open: Option<Vec<(usize, Reasons)>>,
+}
+
+impl State {
+    /// Accepts offers for the tasks that fit, and declines the others. In each turn, an app gets one task on each agent, so that its
+    /// tasks are spread and no app takes everything.
+    pub(in crate::engine) fn use_offers(&mut self, offers: Vec<Offer>) {
+        let mut candidates: Vec<Candidate> = offers.into_iter().map(|offer| self.candidate(offer)).collect();
+        let waiting = self
+            .short
+            .iter()
+            .filter(|(id, _)| !self.backoff.delays(id, self.now));
+        let waiting = waiting.filter_map(|(id, missing)| Some((self.present(id)?.clone(), *missing)));
+        let waiting: Vec<(Shared<App>, usize)> = waiting.collect();
+        // Most apps are done after their first turn, and need not be kept.
+        let mut seekers = Vec::new();
+        for (app, missing) in &waiting {
+            let mut seeker = Seeker {
+                app,
+                missing: *missing,
+                demand: Demand::of(app),
+                spread: self.spread(app),
+                open: None,
+            };
+            if self.take_turn(&mut seeker, &mut candidates) {
+                seekers.push(seeker);
+            }
+        }
+        while !seekers.is_empty() {
+            seekers.retain_mut(|seeker| self.take_turn(seeker, &mut candidates));
+        }
+
+        let mut unused = Vec::new();
+        for Candidate { offer, launched, .. } in candidates {
+            if launched.is_empty() {
+                unused.push(offer.id.clone());
+            } else {
+                self.effects.accepted_offers += 1;
+                self.effects.calls.push(Call::launch(offer.id.clone(), launched));
+            }
+        }
+        if !unused.is_empty() {
+            let refuse_seconds = if self.can_launch() { DECLINE_SECONDS } else { 0 };
+            self.effects.declined_offers += unused.len();
+            self.effects
+                .calls
+                .push(Call::decline(unused, Filters { refuse_seconds }));
+        }
+    }
+
+    fn candidate(&mut self, offer: Offer) -> Candidate {
+        if self.agents.insert(offer.agent_id.value.clone()) {
+            self.new_agents_since.get_or_insert(self.now);
+        }
+        let now = self.now.since(Timestamp::EPOCH).as_nanos().cast_signed();
+        Candidate {
+            place: place::of_offer(&offer).into(),
+            supply: Supply::of(&offer),
+            is_in_maintenance: offer.is_in_maintenance(now),
+            launched: Vec::new(),
+            offer: Arc::new(offer),
+        }
+    }
+
+    /// Where an app's tasks are for its constraints. Those that are being replaced do not count: otherwise an app with
+    /// a task on each agent that it may use could never be changed (`ResourceMatcher.scala`).
+    fn spread<'a>(&self, app: &'a App) -> Spread<'a> {
+        let mut spread = Spread::new(app);
+        if app.constraints.is_empty() {
+            return spread;
+        }
+        let replaces = self.replaces(&app.id);
+        for task in self.tasks.of(&app.id).filter(|task| !task.is_inactive) {
+            match (is_outdated(app, task), task.killed_at) {
+                (true, _) if replaces => {}
+                (false, None) => spread.add(&task.attributes),
+                _ => spread.occupy(&task.attributes),
+            }
+        }
+        spread
+    }
+
+    fn can_launch(&self) -> bool {
+        self.effects.launch_bytes < LAUNCH_BUDGET_BYTES
+    }
+
+    /// Launches one task of an app on each offer that it fits. Returns whether the app should have another turn.
+    fn take_turn(&mut self, seeker: &mut Seeker<'_>, candidates: &mut [Candidate]) -> bool {
+        let all = || {
+            (0..candidates.len())
+                .map(|index| (index, Reasons::default()))
+                .collect()
+        };
+        let is_first = seeker.open.is_none();
+        let (offers, missing) = (seeker.open.take().unwrap_or_else(all), seeker.missing);
+        let (mut open, mut closed) = (Vec::new(), Vec::new());
+        for (index, before) in offers {
+            let candidate = &mut candidates[index];
+            if seeker.missing == 0 || !self.can_launch() || candidate.launched.len() == TASKS_PER_OFFER {
+                closed.extend((!is_first).then_some((index, before)));
+                continue;
+            }
+            let reasons = mismatch(seeker, candidate);
+            if reasons.is_empty() {
+                self.launch(seeker, candidate);
+            }
+            // An offer only shrinks. Only a constraint can allow later what it does not allow now.
+            if reasons.is_empty()
+                || reasons.contains(Reason::UnfulfilledConstraint) && seeker.spread.can_relent()
+            {
+                open.push((index, reasons));
+            } else {
+                closed.push((index, reasons));
+            }
+        }
+        let goes_on = (1..missing).contains(&seeker.missing);
+        if goes_on {
+            seeker.open = Some(open);
+        } else {
+            closed.append(&mut open);
+        }
+        let outcomes = closed
+            .into_iter()
+            .map(|(index, reasons)| (&candidates[index].offer, reasons));
+        self.queue.record(&seeker.app.id, outcomes, self.now);
+        goes_on
+    }
+
+    fn launch(&mut self, seeker: &mut Seeker<'_>, candidate: &mut Candidate) {
+        let app = seeker.app;
+        let ports = candidate.supply.take(&seeker.demand, &mut self.random);
+        let id = self.scheduled.get_mut(&app.id).and_then(Vec::pop);
+        let task = Task {
+            id: id.unwrap_or_else(|| self.new_instance(app)),
+            app: app.id.clone(),
+            version: app.version.clone(),
+            slave: candidate.offer.agent_id.value.clone(),
+            host: candidate.offer.hostname.clone(),
+            attributes: candidate.place.clone(),
+            endpoints: ports::endpoints(app, &ports),
+            ports,
+            checks: app.health_checks.clone(),
+            health: vec![Health::pending(); app.health_checks.len()],
+            readiness: readiness::checked_port(app).map(|_| Box::default()),
+            staged_at: self.now,
+            ..Task::default()
+        };
+        let info = task_info(app, &task);
+        self.effects.launch_bytes += serde_json::to_vec(&info).map_or(0, |text| text.len());
+        candidate.launched.push(info);
+        seeker.missing -= 1;
+        seeker.spread.add(&candidate.place);
+        if seeker.spread.can_relent() {
+            self.wants_offers.insert(app.id.clone());
+        }
+        self.effects.announce(&task, Condition::Provisioned);
+        self.effects.changed.insert(Key::Tasks(app.id.clone()));
+        self.touched.insert(app.id.clone());
+        self.tasks.insert(task);
+    }
+}
+
+/// Why the next task of an app does not fit an offer.
+fn mismatch(seeker: &Seeker<'_>, candidate: &Candidate) -> Reasons {
+    if !seeker.spread.allows(&candidate.place) {
+        Reason::UnfulfilledConstraint.into()
+    } else if candidate.is_in_maintenance {
+        Reason::AgentMaintenance.into()
+    } else {
+        candidate.supply.lacks(&seeker.demand)
+    }
+}

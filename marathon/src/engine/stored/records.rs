@@ -1,0 +1,176 @@
+//! How the state is stored: as records, each with a name and everything that belongs to one [`Key`].
+//! [`super::encoding`] has their bytes, and [`super::unreadable`] says what happens if one is damaged.
+
+use std::collections::BTreeMap;
+
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::HealthCheck;
+use mesoscloud_marathon_api::shared::Shared;
+use serde::{Deserialize, Serialize};
+
+use super::encoding::{decode, encode};
+use crate::engine::apps::deployment::Deployment;
+use crate::engine::apps::tree::Group;
+use crate::engine::effects::Key;
+use crate::engine::state::State;
+use crate::engine::tasks::task::{Task, TaskFailure};
+
+/// A record, or its removal.
+pub type Change = (String, Option<Vec<u8>>);
+
+/// The directories in which records are.
+pub const DIRECTORIES: [&str; 6] = ["apps", "groups", "tasks", "deployments", "steps", "history"];
+
+#[derive(Serialize, Deserialize)]
+struct AppRecord {
+    app: Shared<App>,
+    is_halted: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct GroupRecord {
+    id: String,
+    group: Group,
+    versions: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct TasksRecord<T> {
+    app: String,
+    /// The health checks of the versions that the tasks have.
+    #[serde(default)]
+    checks: BTreeMap<String, Shared<Vec<HealthCheck>>>,
+    tasks: Vec<T>,
+    failure: Option<TaskFailure>,
+}
+
+impl Key {
+    /// The record's name. Ids contain no `_`.
+    fn name(&self) -> String {
+        let name = |directory: &str, id: &str| format!("{directory}/{}", id.replace('/', "_"));
+        match self {
+            Self::Framework => "framework".to_owned(),
+            Self::App(id) => name("apps", id),
+            Self::Group(id) => name("groups", id),
+            Self::Tasks(id) => name("tasks", id),
+            Self::Deployment(version) => name("deployments", version),
+            Self::Step(version) => name("steps", version),
+            Self::History(version) => name("history", version),
+        }
+    }
+
+    pub(in crate::engine) fn from_name(name: &str) -> Option<Self> {
+        let (directory, id) = name.split_once('/').unwrap_or((name, ""));
+        let id = id.replace('_', "/");
+        match directory {
+            "framework" => Some(Self::Framework),
+            "apps" => Some(Self::App(id)),
+            "groups" => Some(Self::Group(id)),
+            "tasks" => Some(Self::Tasks(id)),
+            "deployments" => Some(Self::Deployment(id)),
+            "steps" => Some(Self::Step(id)),
+            "history" => Some(Self::History(id)),
+            _ => None,
+        }
+    }
+}
+
+impl State {
+    /// What is to be written after changes.
+    pub fn records<'a>(&self, changed: impl IntoIterator<Item = &'a Key>) -> Vec<Change> {
+        let changed = changed.into_iter().filter(|key| !self.is_protected(key));
+        changed.map(|key| (key.name(), self.record(key))).collect()
+    }
+
+    fn record(&self, key: &Key) -> Option<Vec<u8>> {
+        match key {
+            Key::Framework => self.framework.as_ref().map(encode),
+            Key::App(id) => self.apps.get(id).map(|app| {
+                let app = app.clone();
+                let is_halted = self.halted.contains(id);
+                encode(&AppRecord { app, is_halted })
+            }),
+            Key::Group(id) => self.groups.get(id).map(|group| {
+                let (id, group) = (id.clone(), group.clone());
+                let versions = self.history.versions(&id).to_vec();
+                encode(&GroupRecord { id, group, versions })
+            }),
+            Key::Tasks(id) => {
+                let (tasks, failure) = (self.tasks_of(id), self.failures.get(id).cloned());
+                let app = id.clone();
+                let is_empty = tasks.is_empty() && failure.is_none();
+                let checks = tasks.iter().filter(|task| !task.checks.is_empty());
+                let checks = checks
+                    .map(|task| (task.version.clone(), task.checks.clone()))
+                    .collect();
+                (!is_empty).then(|| {
+                    encode(&TasksRecord {
+                        app,
+                        checks,
+                        tasks,
+                        failure,
+                    })
+                })
+            }
+            Key::Deployment(version) => self.deployments.get(version).map(encode),
+            Key::Step(version) => self.deployments.get(version).map(|it| encode(&it.current)),
+            Key::History(version) => self.history.change(version).map(encode),
+        }
+    }
+
+    /// Restores a part of the state from its record. After an error, the state is as before.
+    pub fn restore(&mut self, name: &str, record: &[u8]) -> Result<(), String> {
+        let key = Key::from_name(name).ok_or("it belongs to nothing that is known")?;
+        let belongs_to = |found: Key| (found == key).then_some(()).ok_or("it does not match its name");
+        match key {
+            Key::Framework => self.framework = Some(decode(record)?),
+            Key::App(_) => {
+                let AppRecord { app, is_halted } = decode(record)?;
+                belongs_to(Key::App(app.id.clone()))?;
+                if is_halted {
+                    self.halted.insert(app.id.clone());
+                }
+                self.service_ports.add(&app);
+                self.apps.insert(app.id.clone(), app);
+            }
+            Key::Group(_) => {
+                let GroupRecord { id, group, versions } = decode(record)?;
+                belongs_to(Key::Group(id.clone()))?;
+                self.groups.insert(id.clone(), group);
+                self.history.restore_versions(id, versions);
+            }
+            Key::Tasks(_) => {
+                let record: TasksRecord<Task> = decode(record)?;
+                belongs_to(Key::Tasks(record.app.clone()))?;
+                for mut task in record.tasks {
+                    task.app.clone_from(&record.app);
+                    if let Some(checks) = record.checks.get(&task.version) {
+                        task.checks = checks.clone();
+                    }
+                    self.tasks.insert(task);
+                }
+                if let Some(failure) = record.failure {
+                    self.failures.insert(record.app, failure);
+                }
+            }
+            Key::Deployment(_) => {
+                let mut deployment: Deployment = decode(record)?;
+                belongs_to(Key::Deployment(deployment.version.clone()))?;
+                deployment.begin();
+                self.deployments.insert(deployment);
+            }
+            // Marathon can do without these two, so one that is unreadable or left over is removed.
+            Key::Step(ref version) => {
+                if !decode(record).is_ok_and(|step| self.deployments.resume(version, step)) {
+                    self.effects.changed.insert(key);
+                }
+            }
+            Key::History(_) => {
+                if decode(record).map(|undo| self.history.insert(undo)).is_err() {
+                    self.effects.changed.insert(key);
+                }
+            }
+        }
+        Ok(())
+    }
+}

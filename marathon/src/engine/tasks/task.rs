@@ -1,0 +1,245 @@
+//! One task, as Marathon stores it in ZooKeeper and shows it in its API.
+
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::HealthCheck;
+use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::time::Timestamp;
+use rand::RngExt as _;
+use rand::rngs::StdRng;
+use serde::{Deserialize, Serialize};
+
+use super::health::{Health, HealthView, Verdict};
+use super::place::Place;
+use super::ports::Endpoint;
+use super::readiness::Readiness;
+use crate::mesos::{TaskRef, TaskState};
+
+/// Stands between an app's name and the rest of a task's id.
+const INSTANCE: &str = ".instance-";
+
+/// A task whose launch was stored, and that has not ended.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Task {
+    /// `shop_web.instance-<uuid>._app.1`.
+    pub id: String,
+    /// Stored once for all tasks of the app.
+    #[serde(default, skip_serializing)]
+    pub app: String,
+    /// The app's version when the task was launched.
+    pub version: String,
+    pub slave: String,
+    /// The agent's `MESOS_HOSTNAME`.
+    pub host: String,
+    pub attributes: Shared<Place>,
+    /// Host ports.
+    pub ports: Vec<u16>,
+    /// Where each declared port is reached, if the container has an address of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoints: Option<Vec<Endpoint>>,
+    /// The addresses of its container.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ip_addresses: Vec<IpAddress>,
+    /// The last state that Mesos has reported.
+    #[serde(default)]
+    pub state: TaskState,
+    /// The health checks of the app's version. Stored once for all tasks of that version.
+    #[serde(default, skip_serializing)]
+    pub checks: Shared<Vec<HealthCheck>>,
+    pub staged_at: Timestamp,
+    /// When TASK_RUNNING was received.
+    pub started_at: Option<Timestamp>,
+    /// When it was last killed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub killed_at: Option<Timestamp>,
+    /// Since when its agent is unreachable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unreachable_since: Option<Timestamp>,
+    /// Whether another task takes its place meanwhile.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_inactive: bool,
+    /// The results of each health check. They are stored whenever a verdict changes, so the next leader shows the same health.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub health: Vec<Health>,
+    /// Present until the task has passed its readiness check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub readiness: Option<Box<Readiness>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct IpAddress {
+    pub ip_address: Option<String>,
+    pub protocol: String,
+}
+
+/// How much use a task is to its app, the least first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fitness {
+    Unreachable,
+    Staging,
+    Unhealthy,
+    /// It runs, but has not passed its health checks yet.
+    Starting,
+    /// It may be healthy.
+    Unknown,
+    /// It is healthy, but has not passed its readiness check.
+    Unready,
+    /// It runs, and has passed all checks that it has.
+    Ready,
+}
+
+/// How a task of an app has failed last.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TaskFailure {
+    pub app_id: String,
+    pub task_id: String,
+    pub slave_id: String,
+    pub host: String,
+    pub version: String,
+    pub state: TaskState,
+    pub message: String,
+    pub timestamp: Timestamp,
+}
+
+/// A task as the API shows it.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TaskView<'a> {
+    id: &'a str,
+    app_id: &'a str,
+    host: &'a str,
+    slave_id: &'a str,
+    state: TaskState,
+    ip_addresses: &'a [IpAddress],
+    ports: &'a [u16],
+    /// Only `/v2/tasks` shows them.
+    pub service_ports: Vec<u16>,
+    local_volumes: [(); 0],
+    role: &'a str,
+    staged_at: Timestamp,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    started_at: Option<Timestamp>,
+    version: &'a str,
+    health_check_results: Vec<HealthView<'a>>,
+}
+
+impl Task {
+    /// An id for a new task of an app.
+    pub fn new_id(app: &App, random: &mut StdRng) -> String {
+        let id = uuid::Builder::from_random_bytes(random.random()).into_uuid();
+        format!("{}{INSTANCE}{id}._app.1", app.task_prefix())
+    }
+
+    /// The id of the app to which a task with this id belongs. Names of apps contain no `_`.
+    pub fn app_of(id: &str) -> Option<String> {
+        let (prefix, _) = id.rsplit_once(INSTANCE)?;
+        Some(format!("/{}", prefix.replace('_', "/")))
+    }
+
+    /// A task's id without the number of the attempt.
+    pub fn instance_of(id: &str) -> &str {
+        id.rsplit_once("._app.").map_or(id, |(instance, _)| instance)
+    }
+
+    /// The id of the task that follows this one when it has ended.
+    pub fn next_id(&self) -> Option<String> {
+        let (instance, number) = self.id.rsplit_once("._app.")?;
+        Some(format!("{instance}._app.{}", number.parse::<u64>().ok()? + 1))
+    }
+
+    pub fn instance_id(&self) -> &str {
+        Self::instance_of(&self.id)
+    }
+
+    /// How calls to Mesos name it.
+    pub fn reference(&self) -> TaskRef {
+        TaskRef {
+            task_id: (&self.id).into(),
+            agent_id: Some((&self.slave).into()),
+        }
+    }
+
+    /// Whether it has not begun to run.
+    pub fn is_staging(&self) -> bool {
+        self.started_at.is_none() && self.unreachable_since.is_none()
+    }
+
+    /// Whether it runs, as far as Mesos knows.
+    pub fn is_running(&self) -> bool {
+        self.started_at.is_some() && self.unreachable_since.is_none()
+    }
+
+    /// Makes room for the results of all checks. A record without them says nothing about the task's health.
+    pub(in crate::engine) fn prepare_health(&mut self) {
+        self.health.resize_with(self.checks.len(), Health::default);
+    }
+
+    /// The worst verdict of its health checks, if it has any.
+    fn verdict(&self) -> Option<Verdict> {
+        let verdict = |index| self.health.get(index).map_or(Verdict::Unknown, Health::verdict);
+        (0..self.checks.len()).map(verdict).min()
+    }
+
+    /// Whether the last results of all checks were successes. `None` if there is no failure, but not all checks have a result.
+    pub fn healthy(&self) -> Option<bool> {
+        self.verdict()?.is_alive()
+    }
+
+    pub fn fitness(&self) -> Fitness {
+        match self.verdict() {
+            _ if self.unreachable_since.is_some() => Fitness::Unreachable,
+            _ if self.started_at.is_none() => Fitness::Staging,
+            Some(Verdict::Failing) => Fitness::Unhealthy,
+            Some(Verdict::InGracePeriod | Verdict::Pending) => Fitness::Starting,
+            Some(Verdict::Unknown) => Fitness::Unknown,
+            Some(Verdict::Alive) | None if self.readiness.is_some() => Fitness::Unready,
+            Some(Verdict::Alive) | None => Fitness::Ready,
+        }
+    }
+
+    /// The host and the port at which Marathon reaches a declared port.
+    pub fn address_of(&self, port_index: usize) -> Option<(&str, u16)> {
+        let endpoint = match &self.endpoints {
+            Some(endpoints) => *endpoints.get(port_index)?,
+            None => Endpoint::Host(*self.ports.get(port_index)?),
+        };
+        match endpoint {
+            Endpoint::Host(port) => Some((&self.host, port)),
+            Endpoint::Container(port) => Some((self.own_host()?, port)),
+        }
+    }
+
+    /// The container's address if it has its own, and otherwise the agent's.
+    pub fn own_host(&self) -> Option<&str> {
+        match self.endpoints {
+            Some(_) => self.ip_addresses.first()?.ip_address.as_deref(),
+            None => Some(&self.host),
+        }
+    }
+
+    pub fn view(&self) -> TaskView<'_> {
+        let results = self
+            .health
+            .iter()
+            .filter_map(|health| health.view(self.instance_id()));
+        // From then on, load balancers should send it no requests.
+        let is_ending = self.killed_at.is_some() && self.unreachable_since.is_none();
+        TaskView {
+            id: &self.id,
+            app_id: &self.app,
+            host: &self.host,
+            slave_id: &self.slave,
+            state: if is_ending { TaskState::Killing } else { self.state },
+            ip_addresses: &self.ip_addresses,
+            ports: &self.ports,
+            service_ports: Vec::new(),
+            local_volumes: [],
+            role: "*",
+            staged_at: self.staged_at,
+            started_at: self.started_at,
+            version: &self.version,
+            health_check_results: results.collect(),
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! Tests of the engine as a whole.
+
+mod changes;
+mod round_trip;
+mod scenarios;
+mod simulation;
+pub(super) mod stored_release;

@@ -1,0 +1,100 @@
+//! Random apps, and what their users do to them. Every app fits the agents.
+
+use mesoscloud_marathon_api::app::App;
+use rand::RngExt as _;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom as _;
+use serde_json::{Value, json};
+
+use super::world::World;
+use crate::engine::apps::draft::Draft;
+
+pub(super) const APPS: [&str; 4] = ["/a", "/b/c", "/b/d", "/e"];
+/// As many as there are agents.
+const MAX_INSTANCES: i32 = 4;
+
+fn one_of(random: &mut StdRng, values: &Value) -> Value {
+    values.as_array().unwrap().choose(random).unwrap().clone()
+}
+
+fn random_app(random: &mut StdRng, id: &str) -> App {
+    let constraints = json!([
+        [],
+        [["hostname", "UNIQUE"]],
+        [["rack", "MAX_PER", "2"]],
+        [["rack", "GROUP_BY", "2"]],
+        [["rack", "GROUP_BY", "2"], ["hostname", "UNIQUE"]],
+        [["rack", "CLUSTER", "r0"]],
+        [["rack", "CLUSTER", "r1"]],
+        [["rack", "CLUSTER"]],
+        [["hostname", "LIKE", "h[03]"]],
+    ]);
+    let check = |mut check: Value, maximum: u32| {
+        check["intervalSeconds"] = json!(2);
+        check["timeoutSeconds"] = json!(1);
+        check["gracePeriodSeconds"] = json!(10);
+        check["maxConsecutiveFailures"] = json!(maximum);
+        json!([check])
+    };
+    let (tcp, command) = (
+        json!({"protocol": "TCP"}),
+        json!({"protocol": "COMMAND", "command": {"value": "x"}}),
+    );
+    let checks = json!([[], check(tcp.clone(), 0), check(tcp, 2), check(command, 0)]);
+    let readiness = json!([[], [], [{"portName": "default", "intervalSeconds": 2, "timeoutSeconds": 1}]]);
+    let absences = json!([
+        "disabled",
+        {},
+        {"inactiveAfterSeconds": 0, "expungeAfterSeconds": 60},
+        {"inactiveAfterSeconds": 6, "expungeAfterSeconds": 60},
+    ]);
+    let shares = json!([0, 0.3, 0.5, 1]);
+    let definition = json!({
+        "cmd": format!("sleep {}", random.random_range(0..3)),
+        "instances": random.random_range(0..=MAX_INSTANCES),
+        "constraints": one_of(random, &constraints),
+        "healthChecks": one_of(random, &checks),
+        "readinessChecks": one_of(random, &readiness),
+        "unreachableStrategy": one_of(random, &absences),
+        "killSelection": one_of(random, &json!(["YOUNGEST_FIRST", "OLDEST_FIRST"])),
+        "upgradeStrategy": {"minimumHealthCapacity": one_of(random, &shares), "maximumOverCapacity": one_of(random, &shares)},
+        "dependencies": if id == "/b/d" { json!(["/a"]) } else { json!([]) },
+    });
+    App::read(None, Some(id), &definition).unwrap()
+}
+
+impl World {
+    /// Makes a change, unless a deployment locks it.
+    pub(super) fn change(&mut self, force: bool, change: impl FnOnce(&mut Draft<'_>) -> bool) {
+        let _ = self.marathon.change("/", force, |draft| {
+            change(draft);
+            Ok(())
+        });
+    }
+
+    /// Somebody changes an app, or what is done for it.
+    pub(super) fn use_api(&mut self) {
+        let id = *APPS.choose(&mut self.random).unwrap();
+        let (force, instances) = (
+            self.random.random_bool(0.3),
+            self.random.random_range(0..=MAX_INSTANCES),
+        );
+        let deployment = self.marathon.deployments.iter().next().map(|it| it.id.clone());
+        let exists = self.marathon.apps.contains_key(id);
+        match (self.random.random_range(0..10), deployment) {
+            (0, _) if exists => self.change(force, |draft| draft.remove_app(id)),
+            (1 | 2, _) if exists => self.change(force, |draft| draft.scale_app(id, |_| instances)),
+            (3, _) if exists => self.change(force, |draft| draft.restart_app(id)),
+            (4, Some(deployment)) => drop(self.marathon.give_up(&deployment)),
+            (5, Some(deployment)) => drop(self.marathon.roll_back(&deployment)),
+            (6, _) => {
+                let task = self.marathon.tasks.of(id).next().map(|task| task.id.clone());
+                self.marathon.kill_task(&task.unwrap_or_default());
+            }
+            _ => {
+                let app = random_app(&mut self.random, id);
+                self.change(force, |draft| draft.put_app(app).is_ok());
+            }
+        }
+    }
+}

@@ -1,0 +1,298 @@
+//! A simulated cluster: one leading Marathon, its ZooKeeper, and the network between it and Mesos.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use mesoscloud_marathon_api::time::Timestamp;
+use rand::rngs::StdRng;
+use rand::seq::IteratorRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use serde_json::{Value, json};
+
+use super::mesos::{AGENTS, Mesos};
+use crate::engine::tasks::probe::{Outcome, Probe, Purpose};
+use crate::engine::{Rules, State};
+
+/// When Marathon reconciles after a subscription, and how often from then on, as in the driver.
+const RECONCILE_DELAY: Duration = Duration::from_secs(15);
+const RECONCILE_INTERVAL: Duration = Duration::from_secs(600);
+
+pub(super) struct World {
+    pub(super) random: StdRng,
+    pub(super) marathon: State,
+    pub(super) mesos: Mesos,
+    /// What Marathon has stored in ZooKeeper.
+    store: BTreeMap<String, Vec<u8>>,
+    /// Calls that the master has not received yet.
+    calls: VecDeque<Value>,
+    /// Probes that have no outcome yet.
+    probes: Vec<Probe>,
+    reconciles_at: Timestamp,
+    /// Whether Marathon reaches nothing but ZooKeeper. It does not notice: messages only wait.
+    is_cut_off: bool,
+    /// How likely a leader ends while it stores something or calls Mesos.
+    pub(super) risk: f64,
+}
+
+fn new_state(now: Timestamp, seed: u64) -> State {
+    let mut state = State::new(Rules {
+        launch_timeout: Duration::from_secs(300),
+        revive_interval: Duration::from_secs(1),
+        announces_killing: false,
+    });
+    state.now = now;
+    state.random = StdRng::seed_from_u64(seed);
+    state
+}
+
+impl World {
+    pub(super) fn new(seed: u64) -> Self {
+        let mut world = Self {
+            random: StdRng::seed_from_u64(seed),
+            marathon: new_state(Timestamp::EPOCH, seed),
+            mesos: Mesos::new(),
+            store: BTreeMap::new(),
+            calls: VecDeque::new(),
+            probes: Vec::new(),
+            reconciles_at: Timestamp::EPOCH,
+            is_cut_off: false,
+            risk: 0.0,
+        };
+        world.subscribe();
+        world
+    }
+
+    fn subscribe(&mut self) {
+        self.marathon.lose_master();
+        self.reconciles_at = self.marathon.now + RECONCILE_DELAY;
+        self.calls.clear();
+        self.mesos.subscribe(self.marathon.framework.as_deref());
+    }
+
+    /// The state that a new leader would read from these records.
+    fn restore(&self, seed: u64, is_read: impl Fn(&str) -> bool) -> State {
+        let mut state = new_state(self.marathon.now, seed);
+        for (name, record) in self.store.iter().filter(|(name, _)| is_read(name)) {
+            state.restore(name, record).unwrap();
+        }
+        state
+    }
+
+    /// The leading Marathon dies, and the next one takes over.
+    fn replace_marathon(&mut self) {
+        let seed = self.random.random();
+        self.marathon = self.restore(seed, |_| true);
+        self.probes.clear();
+        self.subscribe();
+    }
+
+    /// Stores what Marathon has decided, and then sends its calls.
+    fn carry_out(&mut self) {
+        self.watch_kills(State::settle);
+        let effects = self.marathon.take_effects();
+        if self.random.random_bool(self.risk) {
+            return self.replace_marathon();
+        }
+        for (name, record) in self.marathon.records(&effects.changed) {
+            match record {
+                Some(record) => drop(self.store.insert(name, record)),
+                None => drop(self.store.remove(&name)),
+            }
+        }
+        for call in effects.calls {
+            if self.random.random_bool(self.risk) {
+                return self.replace_marathon();
+            }
+            self.calls.push_back(json!(call));
+        }
+    }
+
+    fn deliver_event(&mut self) {
+        if let Some(event) = self.mesos.events.pop_front() {
+            let is_offer = event["type"] == "OFFERS";
+            let handle = |state: &mut State| state.handle_event(serde_json::from_value(event).unwrap());
+            if is_offer {
+                self.watch_launches(handle);
+            } else {
+                handle(&mut self.marathon);
+            }
+        }
+    }
+
+    fn deliver_call(&mut self) {
+        let Some(call) = self.calls.pop_front() else {
+            return;
+        };
+        let launched = self.mesos.handle(&call, self.marathon.now);
+        if !launched.is_empty() {
+            let stored = self.restore(0, |name| name.starts_with("tasks/"));
+            for id in launched {
+                assert!(
+                    stored.tasks.get(&id).is_some(),
+                    "{id} was not stored before its launch"
+                );
+            }
+        }
+    }
+
+    fn wait(&mut self, time: Duration) {
+        self.finish_probes();
+        self.marathon.now = self.marathon.now + time;
+        if self.marathon.now >= self.reconciles_at {
+            self.marathon.reconcile();
+            self.reconciles_at = self.marathon.now + RECONCILE_INTERVAL;
+        }
+        self.watch_kills(State::tick);
+        self.probes = self.marathon.due_probes();
+    }
+
+    fn finish_probes(&mut self) {
+        for probe in std::mem::take(&mut self.probes) {
+            let responds = !self.is_cut_off
+                && self
+                    .mesos
+                    .responds(&probe.task, probe.purpose == Purpose::Readiness);
+            let response = Outcome::Response {
+                status: 200,
+                content_type: String::new(),
+                body: String::new(),
+            };
+            self.marathon.record_probe(
+                &probe,
+                if responds {
+                    response
+                } else {
+                    Outcome::Failed("refused".to_owned())
+                },
+            );
+        }
+    }
+
+    /// Something of what happens all the time.
+    pub(super) fn go_on(&mut self) {
+        match self.random.random_range(0..14) {
+            0..4 => self.deliver_event(),
+            4..7 => self.deliver_call(),
+            7..9 => self.carry_out(),
+            9 => {
+                let time = self.random.random_range(0..2000);
+                self.wait(Duration::from_millis(time));
+            }
+            10 => self.mesos.offer(self.marathon.now),
+            11 => self.mesos.run_executors(),
+            12 => self.finish_probes(),
+            _ => self.mesos.register(self.random.random_range(0..AGENTS)),
+        }
+    }
+
+    /// The leading Marathon, the master or the connection between them ends.
+    pub(super) fn fail_over(&mut self) {
+        match self.random.random_range(0..3) {
+            0 => self.replace_marathon(),
+            1 => self.subscribe(),
+            _ => {
+                self.mesos.replace_master();
+                self.subscribe();
+            }
+        }
+    }
+
+    /// For some seconds, Marathon reaches neither the master nor any task.
+    pub(super) fn partition(&mut self) {
+        // What the master has sent before still arrives.
+        while !self.mesos.events.is_empty() {
+            self.deliver_event();
+        }
+        self.is_cut_off = true;
+        for _ in 0..self.random.random_range(1..30) {
+            self.wait(Duration::from_secs(1));
+            self.carry_out();
+        }
+        self.finish_probes();
+        self.is_cut_off = false;
+        // A network that only works between the checks could not be told from failing tasks.
+        (0..3).for_each(|_| self.work_for_a_second());
+    }
+
+    /// A second in which every message arrives.
+    fn work_for_a_second(&mut self) {
+        self.mesos.offer(self.marathon.now);
+        self.mesos.run_executors();
+        self.wait(Duration::from_secs(1));
+        self.carry_out();
+        while !self.mesos.events.is_empty() || !self.calls.is_empty() {
+            self.deliver_event();
+            self.carry_out();
+            self.deliver_call();
+        }
+    }
+
+    /// A task ends by itself or falls ill, an agent is lost, or the master removes the framework.
+    pub(super) fn harm_tasks(&mut self) {
+        let task = self.mesos.alive().into_iter().choose(&mut self.random);
+        match (self.random.random_range(0..12), task) {
+            (0 | 1, _) => self.mesos.lose_agent(self.random.random_range(0..AGENTS)),
+            (2, _) => {
+                self.mesos.remove_framework();
+                self.deliver_event();
+                self.subscribe();
+            }
+            (3..6, Some(task)) => self.mesos.fail(&task),
+            (_, Some(task)) => self.mesos.set_sick(&task, true),
+            (_, None) => {}
+        }
+    }
+
+    /// Lets everything come to rest, which must not take as long as until the next regular reconciliation. Sick tasks of an app's
+    /// present version recover, since its deployment rightly waits for them; earlier ones do not.
+    pub(super) fn rest(&mut self) {
+        self.risk = 0.0;
+        let mut calm_seconds = 0;
+        for _ in 0..RECONCILE_INTERVAL.as_secs() - 100 {
+            (0..AGENTS).for_each(|agent| self.mesos.register(agent));
+            for app in self.marathon.apps.values() {
+                for task in self
+                    .marathon
+                    .tasks
+                    .of(&app.id)
+                    .filter(|task| task.version == app.version)
+                {
+                    self.mesos.set_sick(&task.id, false);
+                }
+            }
+            self.work_for_a_second();
+            calm_seconds = if self.is_at_rest() { calm_seconds + 1 } else { 0 };
+            // Long enough for a sick task to be killed.
+            if calm_seconds == 20 {
+                return;
+            }
+        }
+        let wanted = self
+            .marathon
+            .apps
+            .values()
+            .map(|app| (&app.id, app.instances, &app.constraints));
+        let deploying = self
+            .marathon
+            .deployments
+            .iter()
+            .map(|deployment| &deployment.open);
+        panic!(
+            "no rest: {:?} are wanted, {:?} run, and deployments wait for {:?}",
+            wanted.collect::<Vec<_>>(),
+            self.mesos.alive(),
+            deploying.collect::<Vec<_>>()
+        );
+    }
+
+    fn is_at_rest(&self) -> bool {
+        let known: BTreeSet<String> = self.marathon.tasks.values().map(|task| task.id.clone()).collect();
+        let apps = self.marathon.apps.values();
+        let wanted: i32 = apps.clone().map(|app| app.instances).sum();
+        let mut counts = apps.map(|app| (app.instances, self.marathon.tasks.of(&app.id).count()));
+        self.mesos.alive() == known
+            && i32::try_from(known.len()) == Ok(wanted)
+            && counts.all(|(instances, count)| i32::try_from(count) == Ok(instances))
+            && self.marathon.deployments.iter().next().is_none()
+    }
+}
