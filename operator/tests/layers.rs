@@ -146,6 +146,9 @@ impl Visit<'_> for Paths<'_> {
         }
     }
 
+    // `pub(in crate::engine)` imports nothing.
+    fn visit_visibility(&mut self, _: &syn::Visibility) {}
+
     fn visit_item_use(&mut self, item: &ItemUse) {
         self.add_use(&item.tree, &mut Vec::new());
     }
