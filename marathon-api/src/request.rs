@@ -38,7 +38,7 @@ fn read(
     let mut fields = schema::APP.read(body)?;
     let id = read_id(id, body)?;
     check_constraints(&fields)?;
-    let (missing, misplaced) = (missing_in_strategy(&fields), legacy::misplaced(&fields));
+    let misplaced = legacy::misplaced(&fields);
     let (has_checks, has_definitions) = (
         !fields["healthChecks"].is_null(),
         !fields["portDefinitions"][0].is_null(),
@@ -59,10 +59,7 @@ fn read(
         keep_stored_form(&mut app, stored);
     }
 
-    // These two rules concern only how the request is written. They do not apply where it repeats what is stored.
-    if stored.is_none_or(|stored| stored.upgrade_strategy != app.upgrade_strategy) {
-        ValidationError::unless_readable(&missing)?;
-    }
+    // This rule concerns only how the request is written. It does not apply where that repeats what is stored.
     if stored.is_none_or(|stored| network_of(stored) != network_of(&app)) {
         ValidationError::unless_valid(&misplaced)?;
     }
@@ -96,15 +93,6 @@ fn check_constraints(fields: &Value) -> Result<(), ValidationError> {
     constraints
         .map(drop)
         .map_err(|error| ValidationError::invalid("/constraints", &error.to_string()))
-}
-
-fn missing_in_strategy(fields: &Value) -> Vec<Violation> {
-    let strategy = &fields["upgradeStrategy"];
-    let names = ["maximumOverCapacity", "minimumHealthCapacity"].into_iter();
-    let missing = names.filter(|name| strategy.is_object() && strategy[name].is_null());
-    missing
-        .map(|name| Violation::missing("/upgradeStrategy", name, strategy))
-        .collect()
 }
 
 fn merge(base: Option<&App>, fields: Value) -> Value {

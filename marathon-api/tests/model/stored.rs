@@ -68,10 +68,6 @@ fn the_rules_apply_to_what_a_request_changes() {
             json!({"portDefinitions": [{"name": "Web_2"}, {"name": "Web_1"}]}),
             "/portDefinitions(0)/name",
         ),
-        (
-            json!({"upgradeStrategy": {"minimumHealthCapacity": 0.2}}),
-            "/upgradeStrategy/maximumOverCapacity",
-        ),
     ] {
         let found = errors(patch(&app, &update));
         assert!(

@@ -60,6 +60,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "a deployment that was given up leaves no second instance behind",
     ),
     ("more forms 8/", "an app cannot join several networks"),
+    (
+        "more forms 23/",
+        "the first release accepted half an upgradeStrategy",
+    ),
     ("more forms 24/", "an app cannot have its own executor"),
     ("more forms 25/", "`check` is not supported"),
     ("more forms 32/", "`linuxInfo` is not supported"),
