@@ -19,6 +19,7 @@ mod legacy;
 pub mod limits;
 mod normalize;
 mod pattern;
+pub mod record;
 mod request;
 pub mod schema;
 pub mod selector;

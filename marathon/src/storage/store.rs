@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures::future::try_join_all;
+use mesoscloud_marathon_api::record::{decode, encode};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use zookeeper_client as zk;
@@ -21,7 +22,6 @@ use super::compatibility::{check_no_original_apps, check_revision};
 use super::error::StorageError;
 use super::zookeeper::{Ensemble, retry};
 use crate::engine::State;
-use crate::engine::stored::encoding::{decode, encode};
 use crate::engine::stored::records::{Change, DIRECTORIES};
 
 /// The largest node and the largest transaction, in bytes. In the journal, they take a third more.

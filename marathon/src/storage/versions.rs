@@ -5,6 +5,7 @@ use std::collections::HashSet;
 
 use futures::future::{join_all, try_join_all};
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::record::{decode, encode};
 use mesoscloud_marathon_api::shared::Shared;
 use tokio::sync::mpsc;
 use zookeeper_client as zk;
@@ -12,7 +13,6 @@ use zookeeper_client as zk;
 use super::error::StorageError;
 use super::retention::{Retention, Version};
 use super::zookeeper::{self, Ensemble, retry};
-use crate::engine::stored::encoding::{decode, encode};
 
 /// How many apps or versions are cleaned up at a time. Transactions wait behind these requests.
 const BATCH: usize = 64;

@@ -1,14 +1,14 @@
 //! How the state is stored: as records, each with a name and everything that belongs to one [`Key`].
-//! [`super::encoding`] has their bytes, and [`super::unreadable`] says what happens if one is damaged.
+//! [`mesoscloud_marathon_api::record`] has their bytes, and [`super::unreadable`] says what happens if one is damaged.
 
 use std::collections::BTreeMap;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::HealthCheck;
+use mesoscloud_marathon_api::record::{decode, encode};
 use mesoscloud_marathon_api::shared::Shared;
 use serde::{Deserialize, Serialize};
 
-use super::encoding::{decode, encode};
 use crate::engine::apps::deployment::Deployment;
 use crate::engine::apps::tree::Group;
 use crate::engine::effects::Key;

@@ -1,4 +1,5 @@
-//! The bytes of a record. It begins with the number of its format. Format 1 is JSON, compressed with LZ4.
+//! The bytes of a record that MesosCloud's Marathon stores in ZooKeeper, and that a restore reads. It begins with the number of its
+//! format. Format 1 is JSON, compressed with LZ4.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -9,6 +10,7 @@ const MAX_SIZE: usize = 256 << 20;
 /// LZ4 cannot compress anything by a larger factor.
 const MAX_RATIO: usize = 255;
 
+/// Writes a record.
 pub fn encode(value: &impl Serialize) -> Vec<u8> {
     // Everything that is stored can be written as JSON.
     let json = serde_json::to_vec(value).unwrap_or_default();
@@ -17,7 +19,7 @@ pub fn encode(value: &impl Serialize) -> Vec<u8> {
     record
 }
 
-/// The error never quotes the record, which may contain passwords.
+/// Reads a record. The error never quotes the record, which may contain passwords.
 pub fn decode<T: DeserializeOwned>(record: &[u8]) -> Result<T, String> {
     let content = match record.split_first() {
         Some((&FORMAT, content)) => content,
