@@ -161,3 +161,32 @@ tests:
               summary: The proxy estate/blue-mesos-proxy-1 cannot reach ZooKeeper
               description: So it finds a new leader seconds later than usual. `kubectl get mesosclouds -n estate` shows whether ZooKeeper is ready.
               runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#a-proxy-gets-no-answer-from-zookeeper
+  - name: a lost state and a failed backup
+    interval: 1m
+    input_series:
+      - series: mesoscloud_cloud_state_lost{namespace="estate", name="blue"}
+        values: 0 1x20
+      - series: mesoscloud_backup_failing{namespace="estate", name="blue"}
+        values: 0 1x20
+      # Its second attempt succeeds.
+      - series: mesoscloud_backup_failing{namespace="estate", name="green"}
+        values: 0 1x3 0x20
+    alert_rule_test:
+      - {eval_time: 2m, alertname: MesosCloudStateLost, exp_alerts: []}
+      - eval_time: 3m
+        alertname: MesosCloudStateLost
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: estate, name: blue}
+            exp_annotations:
+              summary: The Marathon of MesosCloud estate/blue has lost its state
+              description: Its tasks run on, but none that ends is replaced. Restore a backup, or end the old tasks.
+              runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-has-lost-its-state
+      - {eval_time: 15m, alertname: MesosCloudBackupFailing, exp_alerts: []}
+      - eval_time: 16m
+        alertname: MesosCloudBackupFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: estate, name: blue}
+            exp_annotations:
+              summary: The last backup of MesosCloud estate/blue has failed, or has not run
+              description: "`kubectl mesos status -n estate -c blue` shows the reason and the remedy."
+              runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#backups-fail

@@ -55,6 +55,71 @@ spec:
               But the default images are from 2016, which container runtimes of today may refuse, and the default slaves need Docker on each
               node. So set all images, and `slaves.engine`.
             properties:
+              backup:
+                description: 'Backups on a schedule, in a bucket or on a volume: <https://github.com/mesoscloud/operator/blob/HEAD/docs/backup.md>'
+                nullable: true
+                properties:
+                  claim:
+                    description: A PersistentVolumeClaim in this namespace for the archives. They are lost with the namespace, so prefer a bucket.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  keep:
+                    default: 30
+                    description: How many archives are kept. Older ones are deleted after a new one has been written and read back.
+                    format: uint32
+                    maximum: 10000.0
+                    minimum: 1.0
+                    type: integer
+                  s3:
+                    description: An S3-compatible bucket for the archives.
+                    nullable: true
+                    properties:
+                      credentialsSecret:
+                        description: A Secret in this namespace with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      endpoint:
+                        description: The address of the store if it is not Amazon's, such as `https://s3.example.com`.
+                        maxLength: 300
+                        nullable: true
+                        type: string
+                        x-kubernetes-validations:
+                        - message: backup.s3.endpoint must be https://HOST or http://HOST, optionally with a port, and without the bucket
+                          rule: self.matches('^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?/?$')
+                      region:
+                        description: The bucket's region, by default `us-east-1`.
+                        maxLength: 64
+                        nullable: true
+                        type: string
+                        x-kubernetes-validations:
+                        - message: backup.s3.region must be the name of a region, such as eu-central-1
+                          rule: self.matches('^[A-Za-z0-9_-]+$')
+                      url:
+                        description: The bucket and a path in it, such as `s3://backups/mesos`. The archives are in `NAMESPACE/CLOUD` below it.
+                        maxLength: 512
+                        type: string
+                        x-kubernetes-validations:
+                        - message: backup.s3.url must be s3://BUCKET or s3://BUCKET/PATH, with only letters, digits, '.', '_', '=' and '-' in the path
+                          rule: self.matches('^s3://[a-z0-9][a-z0-9.-]+[a-z0-9](/[A-Za-z0-9_][A-Za-z0-9._=-]*)*/?$')
+                    required:
+                    - credentialsSecret
+                    - url
+                    type: object
+                  schedule:
+                    default: 0 3 * * *
+                    description: 'When backups are made, in UTC and in the format of a CronJob: minute, hour, day of the month, month and day of the week.'
+                    maxLength: 100
+                    type: string
+                    x-kubernetes-validations:
+                    - message: backup.schedule must be minute, hour, day of the month, month and day of the week, such as "0 3 * * *", or a name such as @daily
+                      rule: self.matches('^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|([*?]|([0-5]?[0-9])(-([0-5]?[0-9]))?)(/[1-9][0-9]?)?(,([*?]|([0-5]?[0-9])(-([0-5]?[0-9]))?)(/[1-9][0-9]?)?)* +([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*?]|(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec))(-(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)))?)(/[1-9][0-9]?)?(,([*?]|(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec))(-(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)))?)(/[1-9][0-9]?)?)* +([*?]|(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat))(-(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat)))?)(/[1-9][0-9]?)?(,([*?]|(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat))(-(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat)))?)(/[1-9][0-9]?)?)*)$')
+                type: object
+                x-kubernetes-validations:
+                - message: 'backup needs one place for its archives: set either backup.s3 or backup.claim'
+                  rule: has(self.s3) != has(self.claim)
               external:
                 description: |-
                   An existing Mesos cluster outside of this Kubernetes cluster. The MesosCloud then consists only of proxies in front of it,
@@ -1973,6 +2038,41 @@ spec:
             description: The state of a cloud as the operator last saw it.
             nullable: true
             properties:
+              backup:
+                description: The results of the backups of `spec.backup`.
+                nullable: true
+                properties:
+                  lastFailure:
+                    description: The last backup that failed.
+                    nullable: true
+                    properties:
+                      message:
+                        description: The archive and what it contains, or the error and its remedy.
+                        type: string
+                      time:
+                        description: When it ended.
+                        format: date-time
+                        type: string
+                    required:
+                    - message
+                    - time
+                    type: object
+                  lastSuccess:
+                    description: The last backup that succeeded.
+                    nullable: true
+                    properties:
+                      message:
+                        description: The archive and what it contains, or the error and its remedy.
+                        type: string
+                      time:
+                        description: When it ended.
+                        format: date-time
+                        type: string
+                    required:
+                    - message
+                    - time
+                    type: object
+                type: object
               conditions:
                 description: |-
                   Conditions of the cloud (`Ready`, `Reconciling`, `Stalled`, `UpdateAvailable`) and of its components. Each problem has a
@@ -2043,6 +2143,10 @@ spec:
                   - port
                   type: object
                 type: array
+              frameworkId:
+                description: The id of Marathon's framework in Mesos. If Marathon has another one while this framework still has tasks, it has lost its state.
+                nullable: true
+                type: string
               leaders:
                 default: {}
                 description: Leaders of Mesos, Marathon and ZooKeeper, and since when they lead.

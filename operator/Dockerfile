@@ -2,7 +2,7 @@
 #
 # The same sources give the same image, so anybody can tell what is in a published one. Only BuildKit gives the image itself a
 # date that does not change: --build-arg SOURCE_DATE_EPOCH=0. cargo-auditable puts the list of all crates into the program, where
-# scanners of images find it.
+# scanners of images find it. The CA certificates are for backups to a bucket.
 FROM rust:1.95-bookworm AS build
 RUN cargo install --locked cargo-auditable@0.7.1
 WORKDIR /src
@@ -13,7 +13,8 @@ RUN target=$(rustc -vV | sed -n 's/^host: //p') \
  && mkdir /programs \
  && cd "target/$target/release" \
  && cp mesoscloud-operator mesoscloud-marathon kubectl-mesos /programs \
- && touch --date=@0 /programs/*
+ && cp --parents /etc/ssl/certs/ca-certificates.crt /programs \
+ && find /programs -exec touch --date=@0 {} +
 
 FROM scratch
 COPY --from=build /programs/ /

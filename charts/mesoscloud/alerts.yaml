@@ -24,6 +24,25 @@ groups:
           summary: The masters of MesosCloud {{ $labels.namespace }}/{{ $labels.name }} cannot write to their log
           description: Most copies of the log are missing or incomplete. Tasks keep running, but slaves cannot register.
           runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#the-masters-log-is-lost
+      - alert: MesosCloudStateLost
+        expr: mesoscloud_cloud_state_lost == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The Marathon of MesosCloud {{ $labels.namespace }}/{{ $labels.name }} has lost its state
+          description: Its tasks run on, but none that ends is replaced. Restore a backup, or end the old tasks.
+          runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-has-lost-its-state
+      - alert: MesosCloudBackupFailing
+        # A Job tries three times.
+        expr: mesoscloud_backup_failing == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The last backup of MesosCloud {{ $labels.namespace }}/{{ $labels.name }} has failed, or has not run
+          description: "`kubectl mesos status -n {{ $labels.namespace }} -c {{ $labels.name }}` shows the reason and the remedy."
+          runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#backups-fail
       - alert: MesosCloudDiskAlmostFull
         # Only the disks of clouds: other programs have claims with such names, too.
         expr: >-

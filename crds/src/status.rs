@@ -42,6 +42,12 @@ pub struct MesosCloudStatus {
     /// `kubectl get pods -o wide -l app.kubernetes.io/component=slave`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub endpoints: Vec<Endpoint>,
+    /// The id of Marathon's framework in Mesos. If Marathon has another one while this framework still has tasks, it has lost its state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub framework_id: Option<String>,
+    /// The results of the backups of `spec.backup`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Backups>,
 }
 
 impl MesosCloudStatus {
@@ -55,6 +61,37 @@ impl MesosCloudStatus {
 pub(crate) fn is_ready(conditions: &[Condition]) -> bool {
     let mut conditions = conditions.iter();
     conditions.any(|c| c.type_ == "Ready" && c.status == "True")
+}
+
+/// The results of scheduled backups.
+#[derive(KubeSchema, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Backups {
+    /// The last backup that succeeded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_success: Option<BackupResult>,
+    /// The last backup that failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_failure: Option<BackupResult>,
+}
+
+impl Backups {
+    /// The last failure, unless a backup has succeeded since.
+    pub fn current_failure(&self) -> Option<&BackupResult> {
+        let succeeded = self.last_success.as_ref().map(|success| &success.time);
+        let failure = self.last_failure.as_ref();
+        failure.filter(|failure| Some(&failure.time) > succeeded)
+    }
+}
+
+/// The result of one backup.
+#[derive(KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupResult {
+    /// When it ended.
+    pub time: Time,
+    /// The archive and what it contains, or the error and its remedy.
+    pub message: String,
 }
 
 /// The leaders; each is absent while nobody leads.

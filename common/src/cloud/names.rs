@@ -106,10 +106,15 @@ impl CloudId {
 
     /// Labels of a component's objects. They must never change, because selectors and volume claims contain them.
     pub fn labels(&self, component: Component) -> BTreeMap<String, String> {
+        self.labels_of(component.label())
+    }
+
+    /// The same for any value of the component's label.
+    pub fn labels_of(&self, component: &str) -> BTreeMap<String, String> {
         [
             ("app.kubernetes.io/name", "mesoscloud"),
             (INSTANCE_LABEL, &self.name),
-            (COMPONENT_LABEL, component.label()),
+            (COMPONENT_LABEL, component),
             ("app.kubernetes.io/managed-by", MANAGER),
         ]
         .map(|(k, v)| (k.to_owned(), v.to_owned()))

@@ -4,8 +4,11 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt as _};
 
+use super::backup;
 use super::component::Component;
-use super::names::{DATA_VOLUME, INSTANCE_LABEL, component_of, is_member, is_numbered, workload};
+use super::names::{
+    COMPONENT_LABEL, DATA_VOLUME, INSTANCE_LABEL, component_of, is_member, is_numbered, workload,
+};
 
 /// Most slaves of a node (`perNode` in the definition).
 const MAX_SLAVES: i32 = 16;
@@ -19,7 +22,9 @@ pub fn cloud_of<K: Resource<DynamicType = ()>>(object: &K) -> Option<&str> {
     let owners = object.owner_references();
     let is_owned = owners.is_empty()
         || K::kind(&()) == "PersistentVolumeClaim"
-        || owners.iter().any(|owner| owns(owner, cloud, component));
+        || owners.iter().any(|owner| owns(owner, cloud, component))
+        // People can create a Job of any name from the CronJob.
+        || is_of_backup(object) && owners.iter().any(|owner| owner.kind == "Job");
     let name = object.name_any();
     let has_name = match (K::kind(&()).as_ref(), component) {
         ("StatefulSet" | "DaemonSet" | "PersistentVolumeClaim", None) => false,
@@ -35,6 +40,12 @@ pub fn cloud_of<K: Resource<DynamicType = ()>>(object: &K) -> Option<&str> {
         _ => true,
     };
     (is_owned && has_name).then_some(cloud)
+}
+
+/// Whether an object has the label of scheduled backups.
+pub fn is_of_backup(object: &impl Resource) -> bool {
+    let component = object.labels().get(COMPONENT_LABEL);
+    component.is_some_and(|component| component == backup::COMPONENT)
 }
 
 /// Whether an object of this component that belongs to the cloud can have this owner.

@@ -42,6 +42,14 @@ pub const IPV6_UNSUPPORTED: &str = "IPv6Unsupported";
 pub const LOG_LOST: &str = "LogLost";
 /// Two Marathons lead, each in its own election.
 pub const TWO_LEADERS: &str = "TwoLeaders";
+/// Marathon has lost its state, while the tasks that it knew still run.
+pub const STATE_LOST: &str = "StateLost";
+/// No backup has been due yet.
+pub const BACKUP_SCHEDULED: &str = "BackupScheduled";
+/// The last backup has succeeded.
+pub const BACKUP_SUCCEEDED: &str = "BackupSucceeded";
+/// The last backup has failed, or has not run.
+pub const BACKUP_FAILED: &str = "BackupFailed";
 /// Tasks fail, and not because of their apps.
 pub const TASKS_CANNOT_RUN: &str = "TasksCannotRun";
 /// The operator's configuration allows no external estates.

@@ -1,5 +1,6 @@
 //! The spec of a MesosCloud: one block per component.
 
+mod backup;
 mod common;
 mod external;
 mod marathon;
@@ -9,6 +10,7 @@ mod slaves;
 mod updates;
 mod zookeeper;
 
+pub use backup::{Backup, S3};
 pub use common::{DERIVED_VARIABLES, ImagePullPolicy, PodSettings, Reclaim, Storage};
 pub use external::{External, Scheme};
 pub use marathon::{Implementation, Marathon};
@@ -118,4 +120,7 @@ pub struct MesosCloudSpec {
     /// because their tasks end with them.
     #[serde(default)]
     pub updates: Updates,
+    /// Backups on a schedule, in a bucket or on a volume: <https://github.com/mesoscloud/operator/blob/HEAD/docs/backup.md>
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Box<Backup>>,
 }

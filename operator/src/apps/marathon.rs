@@ -20,6 +20,7 @@ use super::definition::with_defaults;
 use super::refusal::{explain_refusal, name_taken_id};
 use super::running::RunningApp;
 use crate::runtime::beginning::Beginning;
+use crate::state::marathon_info::Info;
 use crate::state::marathon_queue::Queue;
 
 /// Longest wait for an answer. A new leader first reads all apps from ZooKeeper.
@@ -96,11 +97,17 @@ impl Marathon {
     /// Its version; `None` if the answer contains none.
     async fn version(&self) -> Result<Option<Version>, Error> {
         #[derive(Deserialize)]
-        struct Info {
+        struct Program {
             version: String,
         }
-        let Info { version } = read(self.send(Method::GET, "/v2/info", None).await?).await?;
+        let Program { version } = read(self.send(Method::GET, "/v2/info", None).await?).await?;
         Ok(Version::parse(&version))
+    }
+
+    /// The id of its framework in Mesos; `None` while it has not registered.
+    pub async fn framework(&self) -> Result<Option<String>, Error> {
+        let info: Info = read(self.send(Method::GET, "/v2/info", None).await?).await?;
+        Ok(info.framework())
     }
 
     /// Like [`Self::apps`], but also requests what tasks wait for, if one of the `declared` apps may have waiting tasks.

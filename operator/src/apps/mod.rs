@@ -250,6 +250,18 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
         refusals: state.refusals.clone(),
     };
     let plan = plan(&observed);
+    let accepted = cloud
+        .status
+        .as_ref()
+        .and_then(|status| status.framework_id.as_ref());
+    // The next pass begins when the cloud's status accepts the new framework.
+    if accepted.is_some() && plan.sends_apps() && marathon.framework().await?.as_ref() != accepted {
+        let message = "Marathon may have lost its state, so the app could run twice: the MesosCloud's conditions say what to do";
+        ctx.reporter
+            .report_waiting(&observed.declared, reason::STATE_LOST, &message)
+            .await?;
+        return Ok(Action::requeue(POLL_INTERVAL));
+    }
     ctx.save(cloud, &plan.record, &observed.declared).await?;
     if !plan.deletions.is_empty() && !may_delete(&ctx.client, cloud).await? {
         return Ok(at_rest());

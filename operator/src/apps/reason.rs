@@ -11,6 +11,7 @@ pub const NO_CONFIG: &str = "NoConfig";
 pub const TOO_LARGE: &str = "TooLarge";
 pub const NO_CLOUD: &str = "NoCloud";
 pub const NO_MARATHON: &str = "NoMarathon";
+pub const STATE_LOST: &str = "StateLost";
 pub const PAUSED: &str = "Paused";
 pub const NOT_RECORDED: &str = "NotRecorded";
 pub const SETTLED: &str = "Settled";

@@ -23,6 +23,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
 use super::context::Pass;
+use super::framework;
 use crate::plan::versions::Versions;
 use crate::runtime::beginning::Beginning;
 use crate::runtime::pages::list;
@@ -98,6 +99,24 @@ impl Pass<'_> {
                 let inquiry = ctx.memories.of(object, |memory| memory.waiting_apps.clone());
                 let waiting = inquiry.answer_to(waiting_apps(marathon)).await;
                 answers.waiting_apps = Some(waiting.map_or(Known::Unknown, Known::Known));
+            }
+            Question::Framework {
+                marathon,
+                master,
+                former,
+            } => {
+                let inquiry = ctx.memories.of(object, |memory| memory.framework.clone());
+                let (access, asked) = (ctx.estates.marathon(object), (marathon, former.clone()));
+                let key = asked.clone();
+                let is_reachable = access.is_some() || self.cloud.spec.external.is_none();
+                let asking = async move {
+                    is_reachable.then_some(())?;
+                    Some((key, framework::ask(marathon, access, master, former).await?))
+                };
+                // An earlier leader may have had another state.
+                let answer = inquiry.answer_to(asking).await.filter(|(of, _)| *of == asked);
+                answers.framework =
+                    Some(answer.map_or(Known::Unknown, |(_, framework)| Known::Known(framework)));
             }
             Question::TurnToUpdate => {
                 let (clouds, limit) = (ctx.stores.clouds.state(), ctx.settings.concurrent_updates);

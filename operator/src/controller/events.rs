@@ -61,6 +61,21 @@ fn changes(before: &MesosCloudStatus, after: &MesosCloudStatus) -> Vec<(&'static
         (Some(old), None) => events.push(("Resumed", false, format!("no longer stalled by {}", old.reason))),
         _ => {}
     }
+    if let Some((old, new)) = before
+        .framework_id
+        .as_ref()
+        .zip(after.framework_id.as_ref())
+        .filter(|(old, new)| old != new)
+    {
+        let note = format!(
+            "Marathon is now the framework {new}, and {old} has no tasks. If apps are missing, restore a backup"
+        );
+        events.push(("FrameworkChanged", true, note));
+    }
+    let failure = |status: &MesosCloudStatus| status.backup.as_ref()?.current_failure().cloned();
+    if let Some(new) = failure(after).filter(|new| failure(before).is_none_or(|old| old.time != new.time)) {
+        events.push(("BackupFailed", true, new.message));
+    }
     match (true_condition(before, READY), true_condition(after, READY)) {
         (None, Some(_)) => events.push(("Ready", false, "all components are ready".to_owned())),
         (Some(_), None) => {

@@ -16,7 +16,7 @@ use crate::objects::slaves::node_folders::NodeFolders;
 use crate::plan::update::turn::has_turn;
 use crate::plan::versions::Versions;
 use crate::runtime::written::{CloudRef, WrittenCloud};
-use crate::state::world::{Troubled, Turn, WaitingApp};
+use crate::state::world::{Framework, Troubled, Turn, WaitingApp};
 
 /// What is remembered about one cloud.
 #[derive(Default)]
@@ -27,6 +27,8 @@ pub struct Memory {
     pub registered_user: Inquiry<([String; 2], String)>,
     /// The apps that wait at its Marathon.
     pub waiting_apps: Inquiry<Vec<WaitingApp>>,
+    /// The framework of this leading Marathon, while the status has this id.
+    pub framework: Inquiry<((SocketAddr, Option<String>), Framework)>,
     /// The versions that run in it, according to these leaders.
     pub versions: Inquiry<([Option<SocketAddr>; 2], Versions)>,
     /// Whether it has its turn to be updated automatically. Its status shows that too, but a moment later.

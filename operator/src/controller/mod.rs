@@ -4,6 +4,7 @@ mod answer;
 mod context;
 mod events;
 mod execute;
+mod framework;
 mod host_ports;
 mod inquiry;
 pub mod lease;

@@ -6,6 +6,7 @@ use futures::StreamExt as _;
 use futures::stream::{BoxStream, select_all};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::{
     ConfigMap, Container, Node, NodeStatus, PersistentVolumeClaim, Pod, PodSpec, Service, ServiceAccount,
 };
@@ -46,6 +47,7 @@ pub struct Stores {
     pub daemon_sets: Store<DaemonSet>,
     pub disruption_budgets: Store<PodDisruptionBudget>,
     pub network_policies: Store<NetworkPolicy>,
+    pub cron_jobs: Store<CronJob>,
     pub nodes: reflector::Store<Node>,
     /// For each kind, whether its initial list is complete.
     are_listed: Vec<watch::Receiver<bool>>,
@@ -88,6 +90,8 @@ impl Stores {
             daemon_sets: watches.owned(|_| {}, ROOM),
             disruption_budgets: watches.owned(|_| {}, ROOM),
             network_policies: watches.owned(|_| {}, ROOM_FOR_NODES),
+            // The role of an earlier release does not allow this watch. Without it, a CronJob is only applied once too often.
+            cron_jobs: watches.unawaited(|_| {}, ROOM),
             nodes,
             are_listed: watches.are_listed,
         };
@@ -118,7 +122,13 @@ impl Stores {
             services,
             stateful_sets
         );
-        complete!(deployments, daemon_sets, disruption_budgets, network_policies);
+        complete!(
+            deployments,
+            daemon_sets,
+            disruption_budgets,
+            network_policies,
+            cron_jobs
+        );
         Ok(None)
     }
 
@@ -160,10 +170,16 @@ impl Watches<'_> {
     /// Watches the objects of this kind that belong to clouds. `forget` drops fields that are not read, to save memory. `room` is what those
     /// of a cloud may need.
     fn owned<K: Object + Send + Sync>(&mut self, forget: fn(&mut K), room: usize) -> Store<K> {
+        let store = self.unawaited(forget, room);
+        self.are_listed.push(store.is_listed.subscribe());
+        store
+    }
+
+    /// The same, if passes need not wait for the initial list.
+    fn unawaited<K: Object + Send + Sync>(&mut self, forget: fn(&mut K), room: usize) -> Store<K> {
         let store = Store::new(forget, room);
         let ours = api_server::watch().labels(SELECTOR);
         self.touched.push(fill(&store, self.api(), ours));
-        self.are_listed.push(store.is_listed.subscribe());
         store
     }
 

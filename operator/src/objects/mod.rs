@@ -1,5 +1,6 @@
 //! What the cluster should have for a cloud. Each component has a file or a folder with its objects, from top to bottom.
 
+pub(crate) mod backup;
 pub(crate) mod external;
 pub(crate) mod inputs;
 mod java;
@@ -27,6 +28,7 @@ pub(crate) fn build(inputs: &Inputs<'_>) -> Resources {
         proxies::objects::config(inputs, kind)
     });
     slaves::objects::build(inputs, &mut resources);
+    backup::build(inputs, &mut resources);
     resources.leave_out_refused(inputs.cloud);
     resources
 }

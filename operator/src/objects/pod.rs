@@ -42,12 +42,7 @@ pub fn template(
     let customization = cloud.customizations.get(&component).cloned().unwrap_or_default();
     let mut template: PodTemplateSpec = object(literal);
     let pod = template.spec.get_or_insert_default();
-    // A container's part of the Pod Security Standard `restricted`, and a root file system it cannot write.
-    let restricted: SecurityContext = object(json!({
-        "allowPrivilegeEscalation": false,
-        "capabilities": {"drop": ["ALL"]},
-        "readOnlyRootFilesystem": true,
-    }));
+    let restricted: SecurityContext = object(restricted_container());
     let first = pod.init_containers.iter_mut().flatten();
     for container in first.chain(&mut pod.containers) {
         // The last lines of the log of a program that failed may say "No space left on device".
@@ -84,15 +79,7 @@ pub fn template(
         template.merge_from(object(json!({
             "metadata": {"annotations": {EVICTABLE_ANNOTATION: scratch_volumes}},
             "spec": {
-                // The pod's part of the Pod Security Standard `restricted`.
-                "securityContext": {
-                    "runAsNonRoot": true,
-                    "runAsUser": UID,
-                    "runAsGroup": UID,
-                    "fsGroup": UID,
-                    "fsGroupChangePolicy": "OnRootMismatch",
-                    "seccompProfile": {"type": "RuntimeDefault"},
-                },
+                "securityContext": restricted_pod(),
                 "affinity": customization.affinity.is_none().then(|| anti_affinity(cloud, component)),
                 // Evenly over the zones, if the nodes have that label.
                 "topologySpreadConstraints": [{
@@ -109,6 +96,23 @@ pub fn template(
         template.merge_from(overrides);
     }
     with_zookeeper_hosts(inputs, component, template)
+}
+
+/// A container's part of the Pod Security Standard `restricted`, and a root file system that it cannot write.
+pub fn restricted_container() -> Value {
+    json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}, "readOnlyRootFilesystem": true})
+}
+
+/// The pod's part of that standard.
+pub fn restricted_pod() -> Value {
+    json!({
+        "runAsNonRoot": true,
+        "runAsUser": UID,
+        "runAsGroup": UID,
+        "fsGroup": UID,
+        "fsGroupChangePolicy": "OnRootMismatch",
+        "seccompProfile": {"type": "RuntimeDefault"},
+    })
 }
 
 /// The guard beside a ZooKeeper member, a master or a Marathon: a native sidecar with the operator's image, which starts before its
@@ -224,7 +228,7 @@ fn drop_replaced_handler(probe: &mut Option<Probe>, users: Option<&Probe>) {
 }
 
 /// Labels that a node must have: those in the settings, and Linux unless they say otherwise.
-fn node_selector(settings: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+pub fn node_selector(settings: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     let mut labels = settings.clone();
     labels
         .entry("kubernetes.io/os".to_owned())
@@ -313,6 +317,7 @@ fn merge_env(env: Vec<EnvVar>, own: &[EnvVar]) -> Vec<EnvVar> {
     kept.chain(last).collect()
 }
 
-fn non_empty<T>(list: Vec<T>) -> Option<Vec<T>> {
+/// An empty list is left out, as the API server does.
+pub fn non_empty<T>(list: Vec<T>) -> Option<Vec<T>> {
     (!list.is_empty()).then_some(list)
 }

@@ -37,6 +37,7 @@ pub fn changes(
         all.of(&live.deployments, held_back),
         all.of(&live.daemon_sets, held_back),
         all.of(&live.disruption_budgets, none),
+        all.of(&live.cron_jobs, none),
     ];
     let (applied, deleted): (Vec<_>, Vec<_>) = kinds.into_iter().unzip();
     let deleted = deleted.into_iter().rev();

@@ -1,6 +1,7 @@
 //! A cloud in front of an external estate has only proxies. The state of everything else is only reported.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
@@ -11,9 +12,11 @@ use mesoscloud_crds::spec::{Engine, External};
 use mesoscloud_crds::status::{Endpoint, Leader};
 
 use super::changes::changes;
+use super::marathon::lost_state;
 use super::step::{Settings, Step, is_paused};
 use super::update::turn;
 use crate::external::estate::{Estate, Group};
+use crate::objects::backup;
 use crate::objects::external::config;
 use crate::objects::inputs::{Inputs, Peers, Resources, live_pods};
 use crate::objects::network::family;
@@ -78,12 +81,21 @@ fn next_step(
     proxies::build(&inputs, &mut resources, |kind| {
         config(&inputs, external, estate, world.now, kind)
     });
+    backup::build(&inputs, &mut resources);
     resources.leave_out_refused(&cloud);
-    let report = |cloud: &ValidatedCloud| report(object, cloud, estate, world, &resources, leaders, updates);
+    let report = |cloud: &ValidatedCloud| {
+        let framework = lost_state::judge(
+            object,
+            world,
+            address(&estate.masters),
+            address(&estate.marathons),
+        )?;
+        Ok(framework.added_to(report(object, cloud, estate, world, &resources, leaders, updates)))
+    };
     if world.answers.changed.is_none() {
         let actions = changes(&cloud, &resources, &world.objects, &BTreeSet::new());
         if is_paused {
-            return Ok(finish(report(&cloud).paused(&actions)));
+            return Ok(finish(report(&cloud)?.paused(&actions)));
         }
         if !actions.is_empty() {
             return Ok(Step::Change {
@@ -93,7 +105,7 @@ fn next_step(
         }
     }
     cloud.findings.extend(family::refuse_ipv6(world));
-    Ok(finish(report(&cloud)))
+    Ok(finish(report(&cloud)?))
 }
 
 /// There are no members to replace.
@@ -118,6 +130,12 @@ fn without_members(object: &MesosCloud) -> MesosCloud {
         status.endpoints.retain(is_proxy);
     }
     object
+}
+
+/// The address of a group's leader, if the operator may connect to it.
+fn address(group: &Known<Group>) -> Option<SocketAddr> {
+    let mut members = group.as_ref().known()?.members.iter();
+    members.find(|member| member.leads)?.place.map(Into::into)
 }
 
 /// Who leads in the estate.
@@ -227,6 +245,7 @@ mod tests {
         assert_eq!(state.following.place.unwrap().ensemble, ["10.1.0.1:2181"]);
 
         world.note_change(Vec::new(), false);
+        world.answers.framework = Some(Known::Unknown);
         let (cloud, Step::Finish { report, .. }) = planned(&world, Some(&estate)) else {
             panic!("something has to change");
         };

@@ -21,10 +21,14 @@ pub mod update;
 pub mod versions;
 mod zookeeper;
 
+use mesoscloud_common::cloud::component::Component;
+use mesoscloud_common::cloud::names::{MARATHON_PORT, MASTER_PORT};
 use mesoscloud_crds::MesosCloud;
 
 pub use self::build::Built;
 use self::build::build;
+use self::marathon::lost_state::{self, Verdict};
+use self::marathon::tasks::leader_pod;
 use self::members::replacement::replace_members;
 use self::members::resizing::resize;
 use self::members::{candidacy, disks, retention};
@@ -34,6 +38,7 @@ use crate::objects::network::family;
 use crate::objects::update::Updates;
 use crate::state::action::Action;
 use crate::state::leaders::Leading;
+use crate::state::member::address;
 use crate::state::validate::{ValidatedCloud, validate};
 use crate::state::world::{Question, World};
 use crate::status::missing_pods;
@@ -85,7 +90,7 @@ fn next_step(
         if !now.is_empty() {
             world.require_current_members()?;
         }
-        let report = built.report(object, &cloud, world);
+        let report = framework(object, world, &leading)?.added_to(built.report(object, &cloud, world));
         return Ok(Step::Finish {
             replacements: now,
             report: Box::new(report.paused(&held_back)),
@@ -111,7 +116,7 @@ fn next_step(
         cloud.findings.extend(trouble);
         cloud.findings.extend(disks::find_small(&cloud, world));
     }
-    let mut report = built.report(object, &cloud, world);
+    let mut report = framework(object, world, &leading)?.added_to(built.report(object, &cloud, world));
     if replacement.lacks_node {
         report = report.without_turn();
     }
@@ -119,6 +124,15 @@ fn next_step(
         replacements: replacement.actions,
         report: Box::new(report),
     })
+}
+
+fn framework(object: &MesosCloud, world: &World, leading: &Leading) -> Result<Verdict, Question> {
+    let leader = |component, port| address(leader_pod(world, leading, component)?, port);
+    let (master, marathon) = (
+        leader(Component::Master, MASTER_PORT),
+        leader(Component::Marathon, MARATHON_PORT),
+    );
+    lost_state::judge(object, world, master, marathon)
 }
 
 fn refuse_impossible(cloud: &mut ValidatedCloud, world: &World, leading: &Leading) -> Result<(), Question> {

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use kube::ResourceExt as _;
+use mesoscloud_common::cloud::reason;
 use mesoscloud_common::exposition::{self, register, register_seconds};
 use mesoscloud_common::lock;
 use mesoscloud_crds::status::Leaders;
@@ -29,6 +30,9 @@ pub struct Metrics {
     durations: Histogram,
     leader_changes: Family<Election, Counter>,
     ready: Family<Cloud, Gauge>,
+    state_lost: Family<Cloud, Gauge>,
+    backup_failing: Family<Cloud, Gauge>,
+    backup_succeeded: Family<Cloud, Gauge>,
     apps: Apps,
 }
 
@@ -96,6 +100,21 @@ impl Default for Metrics {
             ),
             leader_changes: register(all, "leader_changes", "Changes of the leader"),
             ready: register(all, "cloud_ready", "Whether a cloud is ready (1) or not (0)"),
+            state_lost: register(
+                all,
+                "cloud_state_lost",
+                "Whether Marathon has lost its state while its tasks run (1) or not (0)",
+            ),
+            backup_failing: register(
+                all,
+                "backup_failing",
+                "Whether the last scheduled backup has failed (1) or not (0)",
+            ),
+            backup_succeeded: register(
+                all,
+                "backup_last_success_timestamp_seconds",
+                "When a scheduled backup last succeeded; 0 before the first one",
+            ),
             registry,
         }
     }
@@ -133,9 +152,26 @@ impl Metrics {
                 changes.inc();
             }
         }
-        self.ready
-            .get_or_create(&Cloud { namespace, name })
-            .set(i64::from(now.is_ready()));
+        let cloud = Cloud { namespace, name };
+        self.ready.get_or_create(&cloud).set(now.is_ready().into());
+        let is_lost = now
+            .conditions
+            .iter()
+            .any(|condition| condition.reason == reason::STATE_LOST);
+        self.state_lost.get_or_create(&cloud).set(is_lost.into());
+        if let Some(results) = &now.backup {
+            let succeeded = results
+                .last_success
+                .as_ref()
+                .map_or(0, |success| success.time.0.as_second());
+            self.backup_succeeded.get_or_create(&cloud).set(succeeded);
+            self.backup_failing
+                .get_or_create(&cloud)
+                .set(results.current_failure().is_some().into());
+        } else {
+            self.backup_succeeded.remove(&cloud);
+            self.backup_failing.remove(&cloud);
+        }
     }
 
     /// Records which MarathonApps name this cloud, and whether they are ready. Forgets those that did so before.
@@ -157,10 +193,18 @@ impl Metrics {
 
     /// Forgets a deleted cloud. Its MarathonApps may still exist.
     pub fn forget(&self, namespace: &str, name: &str) {
-        self.ready.remove(&Cloud {
+        let cloud = Cloud {
             namespace: namespace.to_owned(),
             name: name.to_owned(),
-        });
+        };
+        for gauge in [
+            &self.ready,
+            &self.state_lost,
+            &self.backup_failing,
+            &self.backup_succeeded,
+        ] {
+            gauge.remove(&cloud);
+        }
         for election in ELECTIONS {
             self.leader_changes.remove(&Election {
                 namespace: namespace.to_owned(),
@@ -191,7 +235,7 @@ mod tests {
         });
         metrics.observe_status(
             &serde_json::from_value(cloud).unwrap(),
-            &MesosCloudStatus::default(),
+            &serde_json::from_value(json!({"backup": {}})).unwrap(),
         );
         metrics.observe_pass(Duration::from_secs(1), Some("apply"));
         metrics.observe_apps(

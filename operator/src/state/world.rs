@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node, NodeCondition, NodeSelector, PersistentVolumeClaim, Pod, Service, ServiceAccount,
 };
@@ -75,6 +76,8 @@ pub struct Objects {
     pub disruption_budgets: Vec<Arc<PodDisruptionBudget>>,
     /// Who may connect to whom.
     pub network_policies: Vec<Arc<NetworkPolicy>>,
+    /// The scheduled backups.
+    pub cron_jobs: Vec<Arc<CronJob>>,
     /// Objects that the API server stores otherwise than the operator has applied them, because a webhook changes them, such as the
     /// addresses of images: their UIDs, and their generations then. Applied again, they would be changed again.
     pub altered: BTreeMap<String, i64>,
@@ -149,6 +152,7 @@ impl Objects {
             "Deployment" => put(&mut self.deployments, object),
             "DaemonSet" => put(&mut self.daemon_sets, object),
             "PodDisruptionBudget" => put(&mut self.disruption_budgets, object),
+            "CronJob" => put(&mut self.cron_jobs, object),
             "NetworkPolicy" => put(&mut self.network_policies, object),
             _ => {}
         }
@@ -202,6 +206,15 @@ pub enum Question {
         /// UIDs of the master's pod and of Marathon's.
         pods: [String; 2],
     },
+    /// Which framework of Mesos the leading Marathon is, and whether the former one still has tasks.
+    Framework {
+        /// Address of the leading Marathon.
+        marathon: SocketAddr,
+        /// Address of the leading master.
+        master: Option<SocketAddr>,
+        /// The id in the cloud's status.
+        former: Option<String>,
+    },
     /// Whether it is this cloud's turn to be updated automatically.
     TurnToUpdate,
     /// Which versions run, according to these leaders.
@@ -241,6 +254,15 @@ pub struct WaitingApp {
     pub host: Option<String>,
 }
 
+/// Marathon's framework.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Framework {
+    /// `None` while Marathon has not registered.
+    pub id: Option<String>,
+    /// Whether the framework in the status has tasks. It is only asked if that is another one.
+    pub former_has_tasks: Known<bool>,
+}
+
 /// Answers to [`Question`]s. If a program did not answer, that is noted too.
 #[derive(Clone, Debug, Default)]
 pub struct Answers {
@@ -258,6 +280,8 @@ pub struct Answers {
     pub replicas_vote: Option<Vec<Option<bool>>>,
     /// To [`Question::WaitingApps`]; unknown while Marathon has never answered.
     pub waiting_apps: Option<Known<Vec<WaitingApp>>>,
+    /// To [`Question::Framework`].
+    pub framework: Option<Known<Framework>>,
     /// To [`Question::TurnToUpdate`].
     pub turn: Option<Turn>,
     /// To [`Question::RegisteredUser`]: the user; `None` while Marathon is not registered.

@@ -6,6 +6,7 @@
 //! 3. [`report`] collects that and what the plan has found;
 //! 4. [`conditions`] turns it into the conditions that people see.
 
+mod backups;
 pub(crate) mod conditions;
 mod container_trouble;
 mod count;

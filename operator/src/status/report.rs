@@ -6,9 +6,10 @@ use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::names::PAUSED_ANNOTATION;
 use mesoscloud_common::cloud::reason;
-use mesoscloud_crds::status::{Endpoint, Leaders, Members};
+use mesoscloud_crds::status::{Backups, Endpoint, Leaders, Members};
 use mesoscloud_crds::{MesosCloud, MesosCloudStatus};
 
+use super::backups::{self, keep_later};
 use super::conditions::{READY, RECONCILING, assess, stamp};
 use super::count::{Count, count};
 use super::endpoints::endpoints;
@@ -33,6 +34,9 @@ pub struct Report {
     pub(super) endpoints: Vec<Endpoint>,
     pub(super) revision: Revision,
     pub(super) troubled: Troubled,
+    /// The id of Marathon's framework, if it is known and accepted.
+    pub(super) framework: Option<String>,
+    pub(super) backups: Option<Backups>,
     /// The changes that are held back, if the cloud is paused.
     pub(super) held_back: Option<Vec<String>>,
 }
@@ -76,10 +80,11 @@ impl Report {
         report.over_time(object, world)
     }
 
-    /// The same report with what depends on earlier passes: pods' troubles need a person only after they have lasted, and an automatic
-    /// update ends when it is complete.
+    /// The same report with what depends on earlier passes: pods' troubles need a person only after they have lasted, an automatic
+    /// update ends when it is complete, and the results of backups outlive their pods.
     #[must_use]
     pub(super) fn over_time(mut self, object: &MesosCloud, world: &World) -> Self {
+        self.backups = backups::results(object, world);
         let is_over = is_over(object, &self.counts, &self.findings);
         self.revision.turn.take_if(|turn| *turn == Turn::Own && is_over);
         self.troubled = wait_until_lasting(
@@ -100,6 +105,14 @@ impl Report {
     #[must_use]
     pub fn without_turn(mut self) -> Self {
         self.revision.turn = None;
+        self
+    }
+
+    /// The same report with the id of Marathon's framework, or with the loss of its state, which `Stalled` shows before anything else.
+    #[must_use]
+    pub fn with_framework(mut self, id: Option<String>, lost: Option<Finding>) -> Self {
+        self.framework = id;
+        self.findings.splice(..0, lost);
         self
     }
 
@@ -145,6 +158,14 @@ impl Report {
         let mut drafts = assess(&self.counts, &self.findings, &self.leaders, was_ready(&previous));
         let is_ready = drafts.iter().any(|draft| draft.type_ == READY && draft.holds);
         drafts.push(self.revision.update_available(is_ready));
+        let backup = self.backups.clone().map(|seen| {
+            // The pass may have begun with an older status.
+            let mut results = previous.backup.clone().unwrap_or_default();
+            keep_later(&mut results.last_success, seen.last_success);
+            keep_later(&mut results.last_failure, seen.last_failure);
+            results
+        });
+        drafts.extend(backup.as_ref().map(backups::condition));
         if let Some(held_back) = &self.held_back {
             let message = match &held_back[..] {
                 [] => format!("paused by the annotation {PAUSED_ANNOTATION}; there are no pending changes"),
@@ -171,6 +192,8 @@ impl Report {
             endpoints: self.endpoints.clone(),
             leaders: self.leaders.clone(),
             revision: self.revision.made_by.clone(),
+            framework_id: self.framework.clone().or(previous.framework_id),
+            backup,
         }
     }
 

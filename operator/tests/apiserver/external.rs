@@ -32,7 +32,7 @@ use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merg
 const LOGIN: &str = "Basic YW5uOm9wZW4tc2VzYW1l";
 
 /// An address of this machine that other machines reach too.
-fn own_address() -> Ipv4Addr {
+pub fn own_address() -> Ipv4Addr {
     let routes = std::fs::read_to_string("/proc/net/fib_trie").unwrap();
     let lines: Vec<_> = routes.lines().map(str::trim).collect();
     let local = lines.windows(2).filter(|pair| pair[1] == "/32 host LOCAL");
@@ -43,7 +43,7 @@ fn own_address() -> Ipv4Addr {
 }
 
 /// Leads from a port of this address to a port of loopback.
-async fn lead(from: Ipv4Addr, to: u16) -> String {
+pub async fn lead(from: Ipv4Addr, to: u16) -> String {
     let listener = TcpListener::bind((from, 0)).await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(async move {
@@ -108,13 +108,19 @@ async fn start_marathon(at: Ipv4Addr) -> (String, Apps) {
     (address, apps)
 }
 
-async fn create_node(client: &zk::Client, path: &str, data: &str, mode: zk::CreateMode, acls: zk::Acls<'_>) {
+pub async fn create_node(
+    client: &zk::Client,
+    path: &str,
+    data: &str,
+    mode: zk::CreateMode,
+    acls: zk::Acls<'_>,
+) {
     let created = client.create(path, data.as_bytes(), &mode.with_acls(acls)).await;
     created.unwrap();
 }
 
 /// Waits until a cloud's condition of this type has this reason. Returns the cloud.
-async fn wait_for_reason(client: &Client, ns: &str, name: &str, type_: &str, reason: &str) -> MesosCloud {
+pub async fn wait_for_reason(client: &Client, ns: &str, name: &str, type_: &str, reason: &str) -> MesosCloud {
     let clouds = Api::<MesosCloud>::namespaced(client.clone(), ns);
     let what = format!("has {type_} with {reason}");
     wait_for_object(clouds, name, &what, |cloud| {

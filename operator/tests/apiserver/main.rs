@@ -1,6 +1,7 @@
 //! What the operator writes, and what the API server refuses, tested against a real API server without kubelets.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
+mod backups;
 mod chart;
 mod conditions;
 mod definition;
@@ -11,6 +12,7 @@ mod events;
 mod external;
 mod lease;
 mod lost_server;
+mod lost_state;
 mod marathon_app;
 mod memory;
 mod new_rules;

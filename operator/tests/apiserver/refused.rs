@@ -19,7 +19,21 @@ async fn a_bad_value_is_refused_with_an_explanation() {
     let (_server, client) = ApiServer::shared().await;
     create_namespace(&client, "three").await;
     let api = Api::<MesosCloud>::namespaced(client.clone(), "three");
+    let bucket = |s3: Value| json!({"backup": {"s3": s3}});
     let table = [
+        (json!({"backup": {}}), "set either backup.s3 or backup.claim"),
+        (
+            json!({"backup": {"claim": "c", "keep": 0}}),
+            "greater than or equal to 1",
+        ),
+        (
+            bucket(json!({"url": "backups", "credentialsSecret": "s"})),
+            "backup.s3.url must be s3://BUCKET",
+        ),
+        (
+            bucket(json!({"url": "s3://backups", "credentialsSecret": "s", "endpoint": "s3.example.com"})),
+            "backup.s3.endpoint must be https://HOST",
+        ),
         (
             json!({"masters": {"replicas": 2}}),
             "masters.replicas must be odd",

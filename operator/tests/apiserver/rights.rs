@@ -1,6 +1,7 @@
 //! An operator that manages the clouds of one namespace works with the rights that its manifests give it.
 
 use k8s_openapi::api::core::v1::{Pod, Service};
+use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::ListParams;
 use kube::{Api, Client};
 use serde_json::json;
@@ -28,7 +29,16 @@ async fn an_operator_of_one_namespace_needs_no_rights_in_others() {
     let pods = Api::<Pod>::namespaced(limited.clone(), "mesoscloud-system");
     assert!(pods.get_opt("none").await.unwrap().is_none());
     let _operator = Operator::start(limited.clone(), "mesoscloud").await;
-    create_and_wait(&admin, "mesoscloud", "blue", json!({})).await;
+    create_and_wait(
+        &admin,
+        "mesoscloud",
+        "blue",
+        json!({"backup": {"claim": "archives"}}),
+    )
+    .await;
+    // It can only grant permissions that it has.
+    let bindings = Api::<RoleBinding>::namespaced(admin.clone(), "mesoscloud");
+    assert!(bindings.get_opt("blue-backup").await.unwrap().is_some());
 
     let all = ListParams::default();
     let elsewhere = Api::<Service>::namespaced(admin, "elsewhere");
@@ -38,4 +48,34 @@ async fn an_operator_of_one_namespace_needs_no_rights_in_others() {
         forbidden.list(&all).await.is_err(),
         "the operator may read objects in another namespace"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_newer_image_works_with_a_role_from_before_scheduled_backups() {
+    let (server, admin) = ApiServer::shared().await;
+    let roles = manifest_objects(MANIFEST).into_iter();
+    let roles = roles.filter(|object| {
+        object
+            .types
+            .as_ref()
+            .is_some_and(|types| types.kind == "ClusterRole")
+    });
+    let rules = roles.flat_map(|role| role.data["rules"].as_array().cloned().unwrap_or_default());
+    let rules: Vec<_> = rules
+        .filter(|rule| rule["resources"] != json!(["cronjobs"]))
+        .collect();
+    let (group, name) = ("rbac.authorization.k8s.io", "before-backups");
+    let binding = json!({
+        "kind": "ClusterRoleBinding", "roleRef": {"apiGroup": group, "kind": "ClusterRole", "name": name},
+        "subjects": [{"apiGroup": group, "kind": "User", "name": name}],
+    });
+    for mut object in [json!({"kind": "ClusterRole", "rules": rules}), binding] {
+        object["apiVersion"] = json!(format!("{group}/v1"));
+        object["metadata"] = json!({"name": name});
+        apply(&admin, &serde_json::from_value(object).unwrap()).await;
+    }
+    let mut config = server.config().await;
+    config.auth_info.impersonate = Some(name.to_owned());
+    let _operator = Operator::start(Client::try_from(config).unwrap(), name).await;
+    create_and_wait(&admin, name, "blue", json!({})).await;
 }

@@ -7,7 +7,7 @@ use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::version::Version;
 use mesoscloud_common::election::candidate::Candidate;
 use mesoscloud_common::election::elected::{Elected, Known};
-use mesoscloud_operator::state::world::{Objects, Question, Turn, World};
+use mesoscloud_operator::state::world::{Framework, Objects, Question, Turn, World};
 
 use crate::cluster::Cluster;
 use crate::operator::Simulation;
@@ -50,6 +50,13 @@ impl Simulation {
             }
             Question::RegisteredUser { .. } if self.are_answers_late => {
                 answers.registered_user = Some(None);
+            }
+            Question::Framework { .. } if self.are_answers_late => answers.framework = Some(Known::Unknown),
+            Question::Framework { .. } => {
+                answers.framework = Some(Known::Known(Framework {
+                    id: Some("the-only-one".to_owned()),
+                    former_has_tasks: Known::Unknown,
+                }));
             }
             Question::WaitingApps(_) => answers.waiting_apps = Some(Known::Known(Vec::new())),
             Question::TurnToUpdate if self.are_others_first => {

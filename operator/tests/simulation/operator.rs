@@ -218,6 +218,7 @@ impl Simulation {
             daemon_sets: daemon_sets.daemon_sets.clone(),
             disruption_budgets: disruption_budgets.disruption_budgets.clone(),
             network_policies: network_policies.network_policies.clone(),
+            cron_jobs: Vec::new(),
             altered: self.altered.clone(),
         })
     }

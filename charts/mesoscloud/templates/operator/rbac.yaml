@@ -66,6 +66,10 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [create]
+  # The backups of `spec.backup`.
+  - apiGroups: [batch]
+    resources: [cronjobs]
+    verbs: [get, list, watch, create, patch, delete]
   # Reports to people; and the reason why Kubernetes creates no pods for a workload.
   - apiGroups: [events.k8s.io]
     resources: [events]

@@ -60,6 +60,14 @@ pub struct Plan {
     pub decisions: BTreeMap<String, Decision>,
 }
 
+impl Plan {
+    pub fn sends_apps(&self) -> bool {
+        self.decisions
+            .values()
+            .any(|decision| matches!(decision, Decision::Apply { .. }))
+    }
+}
+
 #[derive(Clone, Debug, PartialEq)]
 pub enum Decision {
     /// Send the app to Marathon.
@@ -128,6 +136,10 @@ pub fn plan(observed: &Observed) -> Plan {
         };
         if let Some(mut sent) = sent {
             sent.ends_with_it &= app.spec.deletion_policy == DeletionPolicy::Delete;
+            // The app has changed, so the version before is another definition. A restore can bring that back.
+            if sent.versions.last() == observed.running.get(&id).map(|running| &running.version) {
+                sent.versions.drain(..sent.versions.len().saturating_sub(1));
+            }
             plan.record.insert(id, sent);
         }
         plan.decisions.insert(name, decision);

@@ -319,3 +319,26 @@ fn the_older_of_two_marathon_apps_has_the_app() {
     assert!(matches!(plan.decisions["older"], Decision::Apply { .. }));
     assert_eq!(plan.record["/shop"].by, "older");
 }
+
+#[test]
+fn the_definition_that_a_restore_brings_back_is_corrected() {
+    let shop = app("shop", 0, json!({"drift": "Correct"}));
+    let mut observed = Observed {
+        declared: vec![shop.clone()],
+        record: sent(1),
+        running: [running("/shop", OURS, json!([]))].into(),
+        ..Observed::default()
+    };
+    let mut record = plan(&observed).record;
+    note_accepted(&mut record, &observed, &shop, LATER.to_owned());
+    observed.record = record;
+    for (version, expected) in [
+        (LATER, Decision::Keep(Outcome::Applied)),
+        (OURS, Decision::Apply { forced: false }),
+    ] {
+        observed.running = [running("/shop", version, json!([]))].into();
+        let planned = plan(&observed);
+        assert_eq!(planned.decisions["shop"], expected, "{version}");
+        observed.record = planned.record;
+    }
+}

@@ -16,6 +16,7 @@ use mesoscloud_sidecars::haproxy::{
 use serde_json::json;
 
 use super::pod::{AGENT_PORT, Proxy};
+use crate::objects::backup;
 use crate::objects::inputs::{Inputs, Resources, disruption_budget, metadata};
 use crate::objects::literal::object;
 use crate::objects::network::{self, admit, port};
@@ -116,10 +117,14 @@ impl Proxy {
     fn network_policy(&self, inputs: &Inputs<'_>) -> NetworkPolicy {
         let served = port(self.kind.port());
         let ports = [served.clone(), port(ADMIN_PORT), port(AGENT_PORT)];
-        let admitted = [
+        let served = [served];
+        let mut admitted = vec![
             admit(network::clients(inputs), &ports),
-            admit(inputs.slaves.clone(), &[served]),
+            admit(inputs.slaves.clone(), &served),
         ];
+        if self.kind == Kind::ZooKeeper {
+            admitted.push(admit(backup::pods(inputs), &served));
+        }
         network::policy(inputs, self.component, &admitted)
     }
 
