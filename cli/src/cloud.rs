@@ -30,7 +30,7 @@ const LAST_WORDS: Duration = Duration::from_secs(1);
 const MARATHON_PORT: u16 = 8080;
 
 /// Selects a cloud, with the same options as kubectl.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub struct Selection {
     /// Namespace of the cloud. Default: the namespace of the context.
     #[arg(short, long, global = true)]
@@ -54,6 +54,15 @@ impl Selection {
             "{reason}: leave out --namespace and --cloud"
         );
         Ok(())
+    }
+
+    /// The namespace for a cloud that does not exist yet.
+    pub fn namespace_of_new_cloud<'a>(&self, client: &'a Client) -> &'a str {
+        match client.default_namespace() {
+            // Pods of everybody are there, and it would admit privileged ones.
+            "default" if self.namespace.is_none() => "mesoscloud",
+            chosen => chosen,
+        }
     }
 
     /// Connects to the cluster, whose client has the chosen namespace as its default.

@@ -1,13 +1,13 @@
 //! Pauses and resumes a cloud, and approves its updates. All of these are annotations that the operator reads.
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, bail};
 use clap::Args;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde_json::json;
 
 use crate::annotations::{PAUSED, annotate, is_paused};
-use crate::backup::is_restoring;
+use crate::backup::{Mark, RESTORING};
 use crate::cloud::Cloud;
 use crate::text::escaped;
 
@@ -23,7 +23,12 @@ pub async fn pause(cloud: &Cloud) -> Result<()> {
         println!("MesosCloud {name} is paused already");
         return Ok(());
     }
-    annotate(cloud, json!({PAUSED: "true"})).await?;
+    let mut annotations = json!({PAUSED: "true"});
+    // The mark of an abandoned restore would count again.
+    if cloud.object.annotations().contains_key(RESTORING) {
+        annotations[RESTORING] = json!(null);
+    }
+    annotate(cloud, annotations).await?;
     println!(
         "MesosCloud {name} is paused: the operator reports its state, but changes nothing until you run `kubectl mesos resume`"
     );
@@ -37,10 +42,13 @@ pub async fn resume(cloud: &Cloud) -> Result<()> {
         println!("MesosCloud {name} is not paused");
         return Ok(());
     }
-    ensure!(
-        !is_restoring(&cloud.object),
-        "MesosCloud {name} is paused by a restore that has not finished: repeat that `kubectl mesos restore`, which resumes the cloud"
-    );
+    if let Some(mark) = Mark::of(&cloud.object) {
+        bail!(
+            "MesosCloud {name} is paused because {}: {}",
+            mark.problem(),
+            Mark::REMEDY
+        );
+    }
     annotate(cloud, json!({PAUSED: null})).await?;
     println!("MesosCloud {name} is resumed: the operator makes the changes that have waited");
     Ok(())

@@ -2,6 +2,7 @@
 
 use anyhow::{Error, Result, ensure};
 use clap::Args;
+use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::storage::v1::StorageClass;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
@@ -45,16 +46,12 @@ struct Proposal {
 }
 
 impl Create {
-    /// Prints the Namespace and the MesosCloud.
+    /// Prints the MesosCloud, and its Namespace unless that exists.
     pub async fn run(&self, selection: &Selection) -> Result<()> {
         let client = selection.client().await?;
         let name = self.name.as_ref().or(selection.cloud.as_ref());
         let name = name.map_or("cloud", String::as_str);
-        let namespace = match client.default_namespace() {
-            // Pods of everybody are there, and it would admit privileged ones.
-            "default" if selection.namespace.is_none() => "mesoscloud",
-            chosen => chosen,
-        };
+        let namespace = selection.namespace_of_new_cloud(&client);
         // Before the names become parts of a URL.
         subject::read(&cloud(name, namespace, &json!({})).to_string(), None)?;
         answer(checks::version(&client)).await.map_err(Error::msg)?;
@@ -63,16 +60,23 @@ impl Create {
             Api::<MesosCloud>::namespaced(client.clone(), namespace),
             ListParams::default(),
         );
-        let (machines, classes, existing) = join!(
+        let namespaces = Api::<Namespace>::all(client.clone());
+        let (machines, classes, existing, of_namespace) = join!(
             Machines::read(&client),
             list::<StorageClass>(&client, &everything),
             answer(clouds.get_opt(name)),
+            answer(namespaces.get_opt(namespace)),
         );
         ensure!(
             !matches!(existing, Ok(Some(_))),
             "namespace {namespace} already has a MesosCloud {name}: choose another name, or change the one that exists"
         );
-        print!("{}", document(name, namespace, propose(&machines, &classes)?));
+        // Somebody who may not read it could not create it either.
+        let is_new = matches!(of_namespace, Ok(None));
+        print!(
+            "{}",
+            document(name, namespace, is_new, propose(&machines, &classes)?)
+        );
         Ok(())
     }
 }
@@ -83,11 +87,20 @@ fn cloud(name: &str, namespace: &str, spec: &Value) -> Value {
     })
 }
 
-fn document(name: &str, namespace: &str, proposal: Proposal) -> String {
+fn document(name: &str, namespace: &str, is_new_namespace: bool, proposal: Proposal) -> String {
     let admits = "needed by the slaves, whose pods are privileged".to_owned();
     let of_namespace = json!({
         "apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace, "labels": {LABEL: "privileged"}},
     });
+    let of_namespace = if is_new_namespace {
+        yaml::comment(
+            "`kubectl delete -f FILE` also deletes this Namespace, with the cloud's disks and everything else in it.",
+        ) + &yaml::commented(&of_namespace, &Comments::from([("/metadata/labels", admits)]))
+    } else {
+        yaml::comment(&format!(
+            "The namespace exists, and must admit the slaves' privileged pods: kubectl label namespace {namespace} {LABEL}=privileged"
+        ))
+    };
     let room = match proposal.room {
         Finding::Good(what) => what,
         Finding::Doubt(what, more) | Finding::Bad(what, more) => format!("{what}: {more}"),
@@ -98,7 +111,7 @@ fn document(name: &str, namespace: &str, proposal: Proposal) -> String {
              creates the cloud.",
         ),
         yaml::comment(&room),
-        yaml::commented(&of_namespace, &Comments::from([("/metadata/labels", admits)])),
+        of_namespace,
         yaml::commented(&cloud(name, namespace, &proposal.spec), &proposal.reasons),
     ]
     .concat()
@@ -311,7 +324,7 @@ mod tests {
                 pods: Ok(Vec::new()),
                 grows: false,
             };
-            let text = document("blue", "estate", propose(&machines, &classes).unwrap());
+            let text = document("blue", "estate", true, propose(&machines, &classes).unwrap());
             for expected in expected {
                 assert!(text.contains(expected), "{expected}: {text}");
             }

@@ -88,7 +88,7 @@ enum Command {
     Export(export::Export),
     /// Converts the apps of a Marathon, or those in files, to Deployments and Services, with a comment on everything that has no equivalent.
     Convert(convert::Convert),
-    /// Prints a MesosCloud that fits the cluster, with its Namespace, to be kept in a repository. It only reads the cluster. In place of the
+    /// Prints a MesosCloud that fits the cluster, with its Namespace if that is new, to be kept in a repository. It only reads the cluster. In place of the
     /// namespace `default`, the cloud gets `mesoscloud`, unless --namespace names it.
     Create(create::Create),
     /// Checks whether the cluster suits a cloud, and what its cloud lacks, with a remedy for each problem. It only reads; `verify` tests.
@@ -102,8 +102,16 @@ enum Command {
     Uninstall(install::Uninstall),
     /// Saves everything of a cloud that cannot be made again to one file, while the cloud runs: its apps, its state and its objects.
     Backup(backup::Backup),
-    /// Restores what `backup` has saved, also into a new cloud: --namespace and --cloud can name another one.
+    /// Lists the archives of the cloud's spec.backup.
+    Backups(backup::List),
+    /// Restores what `backup` has saved, also into a new cloud: --namespace and --cloud can name another one. It first prints what will
+    /// change, and saves what is there.
     Restore(backup::Restore),
+    /// Ends a former framework of Marathon with all its tasks, after Marathon has lost its state and there is no backup.
+    Teardown(backup::Teardown),
+    /// Reads the claim of spec.backup, inside a pod.
+    #[command(hide = true, subcommand)]
+    Volume(backup::Volume),
     /// Writes an archive for a bug report: the cloud's objects, events, logs and state, without Secrets.
     Report(report::Report),
     /// Serves a web page on this machine with the namespace's clouds, their apps and recent events, and links to Mesos' and Marathon's pages.
@@ -169,7 +177,10 @@ async fn run(cli: Cli) -> Result<()> {
             uninstall.run(&selection.client().await?).await
         }
         Command::Backup(backup) => backup.run(&find().await?).await,
-        Command::Restore(restore) => restore.run(&selection).await,
+        Command::Backups(list) => list.run(&find().await?).await,
+        Command::Restore(restore) => Box::pin(restore.run(&selection)).await,
+        Command::Teardown(teardown) => teardown.run(&find().await?).await,
+        Command::Volume(volume) => volume.run().await,
         Command::Report(report) => report.run(&find().await?).await,
         Command::Ui { all_namespaces } => ui::run(&selection, all_namespaces).await,
         Command::Completion(completion) => completion.run(Cli::command()),

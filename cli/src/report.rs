@@ -45,7 +45,7 @@ const COMPONENT: &str = "app.kubernetes.io/component";
 const WITH_VARIABLES: [&str; 2] = ["marathon", "slave"];
 
 /// Kinds of which only the objects with the cloud's label are included, and kinds of which all objects in its namespace are.
-const OWN: [(&str, &str, &str); 10] = [
+const OWN: [(&str, &str, &str); 11] = [
     ("apps", "v1", "StatefulSet"),
     ("apps", "v1", "Deployment"),
     ("apps", "v1", "DaemonSet"),
@@ -56,6 +56,7 @@ const OWN: [(&str, &str, &str); 10] = [
     ("policy", "v1", "PodDisruptionBudget"),
     ("networking.k8s.io", "v1", "NetworkPolicy"),
     ("batch", "v1", "Job"),
+    ("batch", "v1", "CronJob"),
 ];
 const ALL: [(&str, &str, &str); 3] = [
     ("mesoscloud.io", "v1alpha1", "MesosCloud"),

@@ -24,6 +24,11 @@ pub fn described(error: &anyhow::Error) -> String {
     parts.join(": ")
 }
 
+/// A number with its noun, such as `1 app` or `2 apps`.
+pub fn counted(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
 /// The text on one line. Characters that would end the line, control the terminal or change the direction of text are escaped, and so are
 /// those that YAML does not allow.
 pub fn escaped(text: &str) -> String {

@@ -2,22 +2,22 @@
 
 use std::collections::BTreeMap;
 use std::env::temp_dir;
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Seek as _, Write};
-use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use k8s_openapi::jiff::Timestamp;
+use mesoscloud_crds::MesosCloud;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::task::yield_now;
 
 use super::snapshot::{Node, Snapshot};
-use super::unfinished;
 use crate::{VERSION, yaml};
 
 /// Archives of a later format have to be read by a later release.
@@ -27,6 +27,8 @@ const OBJECTS: &str = "objects.yaml";
 const NODES: &str = "zookeeper.jsonl";
 /// Files in a tar file begin at multiples of this.
 const BLOCK: u64 = 512;
+/// The most that is read into memory of the manifest, and of the objects.
+const MAX_TEXT_BYTES: u64 = 256 << 20;
 
 /// What the archive says about itself.
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,10 +36,12 @@ pub struct Manifest {
     format: u64,
     /// The release that has written it.
     release: String,
-    time: Timestamp,
+    /// When it was written.
+    pub time: Timestamp,
     /// The cloud's name.
     pub cloud: String,
-    namespace: String,
+    /// The cloud's namespace.
+    pub namespace: String,
     /// The part of ZooKeeper that it has.
     pub path: String,
     /// The last transaction of ZooKeeper that it has.
@@ -60,31 +64,45 @@ impl Manifest {
             sha256: BTreeMap::new(),
         }
     }
-}
 
-/// The folder in which a file is.
-pub fn folder(file: &Path) -> &Path {
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
-    folder.unwrap_or(Path::new("."))
-}
-
-/// Writes a new archive that only its owner can read. It gets its name when it is complete and on the disk.
-pub async fn write(path: &Path, mut manifest: Manifest, objects: &[Value], nodes: &Snapshot) -> Result<()> {
-    let objects: String = objects.iter().map(yaml::document).collect();
-    manifest.zxid = format!("{:#x}", nodes.zxid);
-    for (name, sum) in [
-        (OBJECTS, copy(objects.as_bytes(), io::sink()).await?),
-        (NODES, copy(nodes.reader(), io::sink()).await?),
-    ] {
-        manifest.sha256.insert(name.to_owned(), sum);
+    /// What tells its nodes from those of any other archive.
+    pub fn checksum(&self) -> String {
+        self.sha256.get(NODES).cloned().unwrap_or_default()
     }
-    let manifest_text = serde_json::to_string_pretty(&manifest)? + "\n";
-    let written = async {
-        let file = unfinished::create(folder(path))?;
+}
+
+/// What a new archive will have.
+pub struct Contents<'a> {
+    /// With the checksums of the rest.
+    pub manifest: Manifest,
+    objects: String,
+    nodes: &'a Snapshot,
+}
+
+impl<'a> Contents<'a> {
+    pub async fn new(mut manifest: Manifest, objects: &[Value], nodes: &'a Snapshot) -> Result<Self> {
+        let objects: String = objects.iter().map(yaml::document).collect();
+        manifest.zxid = format!("{:#x}", nodes.zxid);
+        for (name, sum) in [
+            (OBJECTS, copy(objects.as_bytes(), io::sink()).await?),
+            (NODES, copy(nodes.reader(), io::sink()).await?),
+        ] {
+            manifest.sha256.insert(name.to_owned(), sum);
+        }
+        Ok(Self {
+            manifest,
+            objects,
+            nodes,
+        })
+    }
+
+    /// Writes the archive.
+    pub async fn write(&self, file: impl Write) -> Result<()> {
+        let manifest = serde_json::to_string_pretty(&self.manifest)? + "\n";
         let mut files = tar::Builder::new(GzEncoder::new(file, Compression::default()));
         let mut header = tar::Header::new_gnu();
         header.set_mode(0o600);
-        header.set_mtime(manifest.time.as_second().unsigned_abs());
+        header.set_mtime(self.manifest.time.as_second().unsigned_abs());
         let mut add = async |name: &str, size: u64, content: &mut dyn Read| {
             header.set_path(name)?;
             header.set_size(size);
@@ -94,17 +112,13 @@ pub async fn write(path: &Path, mut manifest: Manifest, objects: &[Value], nodes
             let padding = io::repeat(0).take(size.next_multiple_of(BLOCK) - size);
             copy(content.chain(padding), files.get_mut()).await
         };
-        let (manifest, objects) = (manifest_text.as_bytes(), objects.as_bytes());
+        let (manifest, objects) = (manifest.as_bytes(), self.objects.as_bytes());
         add(MANIFEST, manifest.len() as u64, &mut &*manifest).await?;
         add(OBJECTS, objects.len() as u64, &mut &*objects).await?;
-        add(NODES, nodes.size(), &mut nodes.reader()).await?;
-        let file = files.into_inner()?.finish()?;
-        file.as_file().sync_all()?;
-        anyhow::Ok(file.persist_noclobber(path)?)
-    };
-    let written = written.await;
-    let written = written.with_context(|| format!("{} cannot be written", path.display()));
-    written.map(drop)
+        add(NODES, self.nodes.size(), &mut self.nodes.reader()).await?;
+        files.into_inner()?.finish()?;
+        Ok(())
+    }
 }
 
 /// Copies everything, and returns its SHA-256. That may take minutes, in which the program can be interrupted.
@@ -134,14 +148,12 @@ pub struct Archive {
 
 impl Archive {
     /// Reads an archive to its end.
-    pub async fn open(path: &Path) -> Result<Self> {
-        let name = path.display();
-        let file = File::open(path).with_context(|| format!("{name} cannot be read"))?;
+    pub async fn read(name: &dyn Display, file: impl Read) -> Result<Self> {
         let mut files = tar::Archive::new(GzDecoder::new(BufReader::new(file)));
         let mut entries = files.entries()?;
         let manifest = entries.next().and_then(Result::ok).and_then(|entry| {
             let is_first = entry.path().is_ok_and(|path| path.as_os_str() == MANIFEST);
-            is_first.then(|| serde_json::from_reader::<_, Value>(entry).ok())?
+            is_first.then(|| serde_json::from_reader::<_, Value>(entry.take(MAX_TEXT_BYTES)).ok())?
         });
         let manifest = manifest
             .with_context(|| format!("{name} is not an archive of `kubectl mesos backup`, or is cut off"))?;
@@ -193,9 +205,12 @@ impl Archive {
         Ok(lines.map(|line| Ok(serde_json::from_str(&line?)?)))
     }
 
-    /// The only object of this kind.
-    pub fn object(&self, kind: &str) -> Option<&Value> {
-        self.objects.iter().find(|object| object["kind"] == kind)
+    /// The cloud as it was.
+    pub fn cloud(&self) -> Result<MesosCloud> {
+        let cloud = self.objects.iter().find(|object| object["kind"] == "MesosCloud");
+        Ok(MesosCloud::deserialize(
+            cloud.context("the archive has no MesosCloud")?,
+        )?)
     }
 }
 
@@ -209,17 +224,11 @@ async fn extract(
         let entry = entry?;
         let name = entry.path()?.display().to_string();
         let sum = match name.as_str() {
-            OBJECTS => copy(entry, &mut objects).await?,
+            OBJECTS => copy(entry.take(MAX_TEXT_BYTES), &mut objects).await?,
             NODES => copy(entry, nodes).await?,
             _ => bail!("{name} does not belong there"),
         };
         sums.insert(name, sum);
     }
     Ok((objects, sums))
-}
-
-/// A new name for an archive of a cloud, beside this one.
-pub fn beside(path: &Path, cloud: &str) -> PathBuf {
-    let now = Timestamp::now().strftime("%Y%m%d-%H%M%S-%3f").to_string();
-    folder(path).join(format!("{cloud}-before-restore-{now}.tar.gz"))
 }

@@ -9,7 +9,7 @@ use tokio::task::yield_now;
 use zookeeper_client::{Acl, Acls, Client, CreateMode, Error};
 
 use super::archive::Archive;
-use super::snapshot::{Snapshot, parent};
+use super::snapshot::{Snapshot, is_within, parent};
 
 /// Bytes that are sent before an answer is awaited. ZooKeeper ends a session of which it hears nothing.
 const BATCH: usize = 1 << 20;
@@ -17,10 +17,12 @@ const BATCH: usize = 1 << 20;
 /// What is restored of an archive.
 #[derive(Debug)]
 pub struct Part {
-    /// Only nodes at this path and below it are written.
+    /// Everything is at this path or below it.
     pub path: String,
-    /// At this path and below it, nodes that the archive does not have are deleted.
-    pub complete: String,
+    /// Only nodes in these subtrees are written.
+    pub written: Vec<String>,
+    /// In these subtrees, nodes that the archive does not have are deleted.
+    pub complete: Vec<String>,
     /// Where Marathon has its state.
     pub marathon: String,
 }
@@ -35,33 +37,14 @@ impl Part {
 /// The difference between ZooKeeper and an archive.
 #[derive(Debug, Default)]
 pub struct Changes {
-    /// Nodes that are written, and whether they exist.
-    written: BTreeMap<String, bool>,
-    /// Nodes that are deleted.
-    deleted: Vec<String>,
+    /// Nodes that are written, with their present versions if they exist. A node that somebody has changed since is in no copy, so it stays.
+    written: BTreeMap<String, Option<i32>>,
+    /// Nodes that are deleted, with their versions.
+    deleted: BTreeMap<String, Option<i32>>,
+    /// Those of both whose present data is gone afterwards.
+    lost: Vec<String>,
     /// Nodes of the archive that have others below them.
     folders: BTreeSet<String>,
-}
-
-/// Whether a path is another one, or below it.
-pub fn is_within(path: &str, folder: &str) -> bool {
-    let rest = path.strip_prefix(folder.trim_end_matches('/'));
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-}
-
-/// Whether this node has an app. MesosCloud's own Marathon has them in `mesoscloud/apps`, the original in `state`: up to 1.4 as `app:ID`,
-/// later in folders of `apps`.
-fn is_app(path: &str, marathon: &str) -> bool {
-    let parts: Vec<_> = path
-        .strip_prefix(marathon)
-        .unwrap_or_default()
-        .split('/')
-        .collect();
-    match parts[..] {
-        ["", "mesoscloud", "apps", _] | ["", "state", "apps", _, _] => true,
-        ["", "state", name] => name.starts_with("app:"),
-        _ => false,
-    }
 }
 
 impl Changes {
@@ -71,18 +54,26 @@ impl Changes {
         for node in archive.nodes()? {
             let node = node?;
             yield_now().await;
-            if !is_within(&node.path, &part.path) {
+            if !part.written.iter().any(|subtree| is_within(&node.path, subtree)) {
                 continue;
             }
             changes.folders.insert(parent(&node.path).to_owned());
             let present = now.node(&node.path)?;
             if present.as_ref() != Some(&node) {
-                changes.written.insert(node.path.clone(), present.is_some());
+                changes.written.insert(node.path.clone(), now.version(&node.path));
+            }
+            if present.is_some_and(|present| present.is_overwritten_by(&node)) {
+                changes.lost.push(node.path.clone());
             }
             kept.insert(node.path);
         }
-        let others = now.paths().filter(|path| is_within(path, &part.complete));
-        changes.deleted = others.filter(|path| !kept.contains(*path)).cloned().collect();
+        let others = now
+            .paths()
+            .filter(|path| part.complete.iter().any(|subtree| is_within(path, subtree)));
+        for path in others.filter(|path| !kept.contains(*path)) {
+            changes.deleted.insert(path.clone(), now.version(path));
+            changes.lost.extend(now.has_data(path).then(|| path.clone()));
+        }
         Ok(changes)
     }
 
@@ -96,24 +87,39 @@ impl Changes {
         self.written.len() + self.deleted.len()
     }
 
-    /// Something that somebody would miss. A Marathon without apps has stored nothing of value.
-    pub fn loss<'a>(&'a self, now: &'a Snapshot, part: &Part) -> Option<&'a String> {
-        let replaced = self.written.iter().filter(|(_, exists)| **exists);
-        let mut lost = replaced
-            .map(|(path, _)| path)
-            .chain(&self.deleted)
-            .filter(|path| now.has_data(path))
-            .peekable();
-        lost.peek()?;
-        let other = lost.find(|path| !is_within(path, &part.marathon));
-        other.or_else(|| now.paths().find(|path| is_app(path, &part.marathon)))
+    /// The nodes whose data is overwritten or deleted.
+    pub fn lost(&self) -> impl Iterator<Item = &String> {
+        self.lost.iter()
+    }
+
+    /// The subtrees in which something changes: Marathon's, and those of each other program.
+    pub fn subtrees(&self, part: &Part) -> BTreeSet<String> {
+        let subtree = |path: &String| {
+            let ends = path
+                .match_indices('/')
+                .map(|(end, _)| end)
+                .skip(1)
+                .chain([path.len()]);
+            let mut above = ends
+                .map(|end| &path[..end])
+                .filter(|above| is_within(above, &part.path));
+            // The directories above Marathon's may have other programs in them.
+            above
+                .find(|above| *above == part.marathon || !is_within(&part.marathon, above))
+                .map(str::to_owned)
+        };
+        self.written
+            .keys()
+            .chain(self.deleted.keys())
+            .filter_map(subtree)
+            .collect()
     }
 
     /// Makes the changes. If that is interrupted, the rest can be made later.
     pub async fn make(&self, client: &Client, archive: &Archive, part: &Part) -> Result<()> {
         let mut batch = Batch::new(client);
-        for path in self.deleted.iter().rev() {
-            batch.add(path, Request::Delete).await?;
+        for (path, version) in self.deleted.iter().rev() {
+            batch.add(path, Request::Delete(*version)).await?;
         }
         let above = parent(&part.path);
         if above != "/" && !self.written.is_empty() {
@@ -127,20 +133,20 @@ impl Changes {
             let node = node?;
             // Large nodes take a while, in which the session would be lost.
             yield_now().await;
-            let Some(exists) = self.written.get(&node.path) else {
+            let Some(version) = self.written.get(&node.path) else {
                 continue;
             };
             let (acl, data) = node.content().context("a node is not readable")?;
             let is_later = self.folders.contains(&node.path) && acl != open();
-            if *exists {
-                batch.add(&node.path, Request::SetData(data)).await?;
+            if version.is_some() {
+                batch.add(&node.path, Request::SetData(data, *version)).await?;
             } else {
                 let acl = if is_later { open() } else { acl.clone() };
                 batch.add(&node.path, Request::Create(data, acl)).await?;
             }
             if is_later {
                 closed.push((node.path, acl));
-            } else if *exists {
+            } else if version.is_some() {
                 batch.add(&node.path, Request::SetAcl(acl)).await?;
             }
         }
@@ -153,9 +159,9 @@ impl Changes {
 
 enum Request {
     Create(Vec<u8>, Vec<Acl>),
-    SetData(Vec<u8>),
+    SetData(Vec<u8>, Option<i32>),
     SetAcl(Vec<Acl>),
-    Delete,
+    Delete(Option<i32>),
 }
 
 impl Request {
@@ -166,9 +172,9 @@ impl Request {
                 let options = CreateMode::Persistent.with_acls(Acls::new(acl));
                 client.create(path, data, &options).map_ok(drop).boxed()
             }
-            Self::SetData(data) => client.set_data(path, data, None).map_ok(drop).boxed(),
+            Self::SetData(data, version) => client.set_data(path, data, *version).map_ok(drop).boxed(),
             Self::SetAcl(acl) => client.set_acl(path, acl, None).map_ok(drop).boxed(),
-            Self::Delete => client.delete(path, None).boxed(),
+            Self::Delete(version) => client.delete(path, *version).boxed(),
         }
     }
 }
@@ -191,7 +197,7 @@ impl<'a> Batch<'a> {
 
     async fn add(&mut self, path: &str, request: Request) -> Result<()> {
         self.size += path.len();
-        if let Request::Create(data, _) | Request::SetData(data) = &request {
+        if let Request::Create(data, _) | Request::SetData(data, _) = &request {
             self.size += data.len();
         }
         self.requests.push((path.to_owned(), request));
@@ -212,45 +218,11 @@ impl<'a> Batch<'a> {
             match done.await {
                 Ok(()) => {}
                 // Somebody else has deleted it, or uses it.
-                Err(Error::NoNode | Error::NotEmpty) if matches!(request, Request::Delete) => {}
+                Err(Error::NoNode | Error::NotEmpty) if matches!(request, Request::Delete(_)) => {}
                 Err(Error::NoAuth) => bail!("ZooKeeper does not let this login change {path}"),
                 Err(error) => return Err(error).context(format!("{path} in ZooKeeper cannot be written")),
             }
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn paths_are_below_their_folders() {
-        for (path, folder, expected) in [
-            ("/a", "/", true),
-            ("/a/b", "/a", true),
-            ("/a", "/a", true),
-            ("/ab", "/a", false),
-            ("/a", "/a/b", false),
-        ] {
-            assert_eq!(is_within(path, folder), expected, "{path} {folder}");
-        }
-    }
-
-    #[test]
-    fn apps_of_all_marathons_are_known() {
-        for (path, expected) in [
-            ("/m/mesoscloud/apps/_web", true),
-            ("/m/mesoscloud/apps", false),
-            ("/m/mesoscloud/groups/_", false),
-            ("/m/state/app:web", true),
-            ("/m/state/apps/a1/web", true),
-            ("/m/state/apps/a1", false),
-            ("/m/state/framework:id", false),
-            ("/other/mesoscloud/apps/_web", false),
-        ] {
-            assert_eq!(is_app(path, "/m"), expected, "{path}");
-        }
     }
 }

@@ -8,20 +8,20 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::{ListParams, Patch, PatchParams};
+use mesoscloud_common::cloud::component::Component;
+use mesoscloud_common::cloud::names::workload;
+use mesoscloud_common::cloud::reason;
 use mesoscloud_crds::MesosCloud;
 use reqwest::Method;
 use serde_json::json;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 use zookeeper_client::Error;
 
-use super::session::Session;
+use super::session::{Route, Session};
 use super::snapshot::child;
-use crate::annotations::{PAUSED, annotate, is_paused};
 use crate::cloud::Cloud;
-use crate::text::{described, escaped};
+use crate::text::described;
 
-/// Annotation of a cloud that is paused because a restore has begun: the framework id of the Marathon that was there before.
-pub const RESTORING: &str = "mesoscloud.io/restoring";
 /// Folders in which Marathons elect their leader.
 const ELECTIONS: [&str; 2] = ["leader", "leader-curator"];
 /// Longest wait for the operator.
@@ -31,11 +31,6 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(180);
 /// Longest wait for a leading Marathon.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
 const INTERVAL: Duration = Duration::from_millis(500);
-/// Has the leading master end the framework `$0`, with all its tasks. A master only listens at its own address.
-const TEARDOWN: &str = r#"exec 3<>"/dev/tcp/$MESOS_IP/5050"
-body="frameworkId=$0"
-printf 'POST /master/teardown HTTP/1.0\r\nContent-Length: %d\r\n\r\n%s' "${#body}" "$body" >&3
-timeout 10 cat <&3"#;
 
 /// Where the cloud's Marathon has its state.
 pub fn path(cloud: &MesosCloud) -> &str {
@@ -43,24 +38,9 @@ pub fn path(cloud: &MesosCloud) -> &str {
     external.map_or(&cloud.spec.marathon.zk_path, |estate| &estate.marathon_path)
 }
 
-/// Whether a restore of this cloud has begun and not ended.
-pub fn is_restoring(cloud: &MesosCloud) -> bool {
-    cloud.annotations().contains_key(RESTORING)
-}
-
-/// Marathons that do not run until somebody starts them again.
-pub struct Stopped {
-    /// The framework that the last one was.
-    framework: String,
-    /// Whether the cloud was paused by somebody else.
-    stays_paused: bool,
-}
-
-/// Refuses an estate outside of the cluster whose Marathons are running, because only somebody there can stop them.
+/// Refuses an external cluster whose Marathons are running, because only somebody there can stop them.
 pub async fn require_end(cloud: &Cloud) -> Result<()> {
-    if cloud.object.spec.external.is_some()
-        && let Some(candidate) = candidate(cloud).await?
-    {
+    if let Some(candidate) = candidate(cloud).await? {
         bail!(
             "a Marathon of this estate is running ({candidate} in ZooKeeper): stop all of them, restore, and start them again"
         );
@@ -68,99 +48,86 @@ pub async fn require_end(cloud: &Cloud) -> Result<()> {
     Ok(())
 }
 
-/// Stops the cloud's own Marathons.
-pub async fn stop(cloud: &Cloud) -> Result<Stopped> {
-    let known = cloud.object.annotations().get(RESTORING);
-    let stopped = Stopped {
-        framework: match known {
-            Some(known) => known.clone(),
-            None => framework(cloud).await.unwrap_or_else(|error| {
-                let reason = escaped(&described(&error));
-                eprintln!(
-                    "the present Marathon cannot say which framework of Mesos it is ({reason}): tasks that only it knows may go on"
-                );
-                String::new()
-            }),
-        },
-        stays_paused: is_paused(&cloud.object) && known.is_none(),
-    };
-    if !stopped.stays_paused {
-        let annotations = json!({PAUSED: "true", RESTORING: stopped.framework});
-        annotate(cloud, annotations)
-            .await
-            .context("the cloud cannot be paused")?;
-    }
-    let paused = async || {
+/// Waits until the operator has seen the pause.
+async fn await_pause(cloud: &Cloud) -> Result<()> {
+    wait(PAUSE_TIMEOUT, async || {
         let cloud = get(cloud).await?;
         let mut conditions = cloud.object.status.iter().flat_map(|status| &status.conditions);
-        Ok(conditions.any(|known| known.reason == "Paused").then_some(()))
-    };
-    let advice = "the operator does not pause the cloud: does it run?";
-    let scaled = async {
-        wait(PAUSE_TIMEOUT, advice, paused).await?;
-        scale(cloud, 0).await
-    };
-    if let Err(error) = scaled.await {
-        if known.is_none() && !stopped.stays_paused {
-            annotate(cloud, json!({PAUSED: null, RESTORING: null})).await?;
-        }
-        return Err(error);
-    }
-    let ended = async || {
+        let is_paused = conditions.any(|known| known.reason == reason::PAUSED);
+        ensure!(is_paused, "the operator does not pause the cloud: does it run?");
+        Ok(())
+    })
+    .await
+}
+
+/// Stops the Marathons of a paused cloud.
+pub async fn stop(cloud: &Cloud) -> Result<()> {
+    await_pause(cloud).await?;
+    scale(cloud, 0).await?;
+    wait(STOP_TIMEOUT, async || {
         let selected = ListParams::default().labels(&cloud.selector("marathon"));
-        let pods = cloud.api::<Pod>().list(&selected).await?;
-        let is_over = pods.items.is_empty() && candidate(cloud).await?.is_none();
-        Ok(is_over.then_some(()))
+        if let Some(pod) = cloud.api::<Pod>().list(&selected).await?.items.first() {
+            let node = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref());
+            bail!(
+                "the pod {} does not end. If its node {} is lost, delete that node",
+                pod.name_any(),
+                node.unwrap_or_default()
+            );
+        }
+        match candidate(cloud).await? {
+            Some(node) => bail!("a Marathon still stands for election ({node} in ZooKeeper): stop it"),
+            None => Ok(()),
+        }
+    })
+    .await
+}
+
+/// Whether the Marathons are meant to run.
+pub async fn is_started(cloud: &Cloud) -> Result<bool> {
+    let scale = cloud.api::<StatefulSet>().get_scale(&set_of(cloud)).await?;
+    Ok(scale.spec.and_then(|spec| spec.replicas).unwrap_or_default() > 0)
+}
+
+/// Gives the stopped Marathons the image of the spec. The operator refuses an older one while a newer one leads, and the newer one would
+/// convert the restored data again.
+pub async fn set_image_back(cloud: &Cloud) -> Result<()> {
+    let (sets, name) = (cloud.api::<StatefulSet>(), set_of(cloud));
+    let (container, image) = (Component::Marathon.container(), &cloud.object.spec.marathon.image);
+    let set = match sets.get(&name).await.map_err(Into::into) {
+        // The first release needed no permission for that.
+        Err(error) if is_forbidden(&error) => return Ok(()),
+        set => set?,
     };
-    wait(STOP_TIMEOUT, "the cloud's Marathons do not end", ended).await?;
-    Ok(stopped)
-}
-
-impl Stopped {
-    /// Starts the Marathons again, and waits until one of them leads.
-    pub async fn start(self, cloud: &Cloud) -> Result<()> {
-        scale(cloud, cloud.object.spec.marathon.replicas).await?;
-        let leads = async || {
-            let framework = framework(&get(cloud).await?).await;
-            Ok(framework.ok().filter(|framework| !framework.is_empty()))
-        };
-        let silence = "no Marathon leads yet: `kubectl mesos status` shows why";
-        let framework = wait(START_TIMEOUT, silence, leads).await?;
-        // The tasks that the last one has started would go on beside those of this one.
-        if !self.framework.is_empty() && self.framework != framework {
-            tear_down(&get(cloud).await?, &self.framework).await?;
-        }
-        if self.stays_paused {
-            return Ok(());
-        }
-        annotate(cloud, json!({PAUSED: null, RESTORING: null})).await
+    let pod = set.spec.and_then(|spec| spec.template.spec);
+    let mut containers = pod.into_iter().flat_map(|pod| pod.containers);
+    if containers.any(|live| live.name == container && live.image.as_ref() != Some(image)) {
+        let change =
+            json!({"spec": {"template": {"spec": {"containers": [{"name": container, "image": image}]}}}});
+        sets.patch(&name, &PatchParams::default(), &Patch::Strategic(change))
+            .await?;
     }
-}
-
-/// The id with which the leading Marathon has registered; empty if it has not, or if none leads.
-async fn framework(cloud: &Cloud) -> Result<String> {
-    let leaders = cloud.object.status.as_ref().map(|status| &status.leaders);
-    if leaders.is_none_or(|leaders| leaders.marathon.is_none()) {
-        return Ok(String::new());
-    }
-    let info = cloud.request_marathon(Method::GET, "/v2/info").await?;
-    Ok(info["frameworkId"].as_str().unwrap_or_default().to_owned())
-}
-
-async fn tear_down(cloud: &Cloud, framework: &str) -> Result<()> {
-    let master = cloud.leading_master()?.name;
-    let program = ["bash", "-c", TEARDOWN, framework];
-    let answer = cloud.run_in(&master, "master", &program).await?;
-    let status = answer.lines().next().unwrap_or_default();
-    // Masters that have restarted may not know it any more.
-    let is_gone = status.contains(" 200 ") || answer.contains("No framework found");
-    ensure!(is_gone, "{master} does not end framework {framework}: {status}");
     Ok(())
+}
+
+/// Starts the Marathons again.
+pub async fn start(cloud: &Cloud) -> Result<()> {
+    scale(cloud, cloud.object.spec.marathon.replicas).await
+}
+
+/// Waits until a Marathon leads, and returns the id of its framework if it has one.
+pub async fn await_leader(cloud: &Cloud) -> Result<Option<String>> {
+    wait(START_TIMEOUT, async || framework(&get(cloud).await?).await).await
+}
+
+/// The id with which the leading Marathon has registered.
+pub async fn framework(cloud: &Cloud) -> Result<Option<String>> {
+    let info = cloud.request_marathon(Method::GET, "/v2/info").await?;
+    Ok(info["frameworkId"].as_str().map(str::to_owned))
 }
 
 /// The node of a Marathon in one of the elections, while there is any.
 async fn candidate(cloud: &Cloud) -> Result<Option<String>> {
-    let session = Session::open(cloud).await?;
+    let session = Session::open(Route::Forwarded(cloud)).await?;
     let client = &session.client;
     for election in ELECTIONS {
         let folder = child(path(&cloud.object), election);
@@ -186,9 +153,12 @@ pub async fn get(cloud: &Cloud) -> Result<Cloud> {
     Ok(Cloud { client, object })
 }
 
+fn set_of(cloud: &Cloud) -> String {
+    workload(&cloud.object.name_any(), Component::Marathon)
+}
+
 async fn scale(cloud: &Cloud, replicas: i32) -> Result<()> {
-    let sets = cloud.api::<StatefulSet>();
-    let name = format!("{}-marathon", cloud.object.name_any());
+    let (sets, name) = (cloud.api::<StatefulSet>(), set_of(cloud));
     let change = Patch::Merge(json!({"spec": {"replicas": replicas}}));
     let scaled = sets.patch_scale(&name, &PatchParams::default(), &change).await;
     scaled
@@ -196,19 +166,24 @@ async fn scale(cloud: &Cloud, replicas: i32) -> Result<()> {
         .with_context(|| format!("StatefulSet {name} cannot be scaled"))
 }
 
-/// Waits until there is what this looks for.
-pub async fn wait<T>(
-    limit: Duration,
-    missing: &str,
-    mut find: impl AsyncFnMut() -> Result<Option<T>>,
-) -> Result<T> {
-    let found = async {
-        loop {
-            if let Some(found) = find().await? {
-                return Ok(found);
-            }
-            sleep(INTERVAL).await;
+/// Repeats an attempt until it succeeds. After the limit, the last error says what is missing.
+pub async fn wait<T>(limit: Duration, mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+    let deadline = Instant::now() + limit;
+    let mut missing = anyhow!("the cluster does not respond");
+    while let Ok(result) = timeout_at(deadline, attempt()).await {
+        missing = match result {
+            Ok(found) => return Ok(found),
+            Err(error) if is_forbidden(&error) => return Err(error),
+            Err(error) => error,
+        };
+        if timeout_at(deadline, sleep(INTERVAL)).await.is_err() {
+            break;
         }
-    };
-    timeout(limit, found).await.map_err(|_| anyhow!("{missing}"))?
+    }
+    bail!("after {} s, {}", limit.as_secs(), described(&missing))
+}
+
+/// Whether the user lacks a permission.
+pub fn is_forbidden(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if [401, 403].contains(&status.code))
 }

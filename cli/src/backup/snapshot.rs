@@ -20,8 +20,7 @@ use tokio::task::yield_now;
 use zookeeper_client::{Acl, Client, Error, Stat};
 
 use super::acl;
-use super::session::Session;
-use crate::cloud::Cloud;
+use super::session::{Route, Session, is_transient};
 
 /// Nodes that are read at the same time. Each may have a megabyte.
 const PARALLEL: usize = 64;
@@ -45,12 +44,21 @@ pub struct Node {
 }
 
 impl Node {
-    fn new(path: &str, acl: &[Acl], data: &[u8]) -> Self {
+    pub fn new(path: &str, acl: &[Acl], data: &[u8]) -> Self {
         Self {
             path: path.to_owned(),
             acl: acl.iter().map(acl::write).collect(),
             data: STANDARD.encode(data),
         }
+    }
+
+    pub fn has_data(&self) -> bool {
+        !self.data.is_empty()
+    }
+
+    /// Whether writing the other node would destroy data of this one.
+    pub fn is_overwritten_by(&self, other: &Self) -> bool {
+        self.has_data() && self.data != other.data
     }
 
     /// Its ACL and its data.
@@ -90,7 +98,7 @@ pub struct Snapshot {
 
 impl Snapshot {
     /// Reads them. There are none if the path does not exist. The folder needs room for them.
-    pub async fn read(cloud: &Cloud, path: &str, folder: &Path) -> Result<Self> {
+    pub async fn read(route: Route<'_>, path: &str, folder: &Path) -> Result<Self> {
         let lines = tempfile::tempfile_in(folder);
         let mut snapshot = Self {
             nodes: BTreeMap::new(),
@@ -104,12 +112,12 @@ impl Snapshot {
         loop {
             let before = snapshot.length;
             let read = async {
-                let session = Session::open(cloud).await?;
+                let session = Session::open(route).await?;
                 snapshot.complete(&session.client, &mut unread).await
             };
             match read.await {
                 // ZooKeeper or the network was silent for a moment. What has been read stays.
-                Err(error) if error.is::<Error>() && in_vain < MOST_IN_VAIN => {
+                Err(error) if is_transient(&error) && in_vain < MOST_IN_VAIN => {
                     in_vain = if snapshot.length > before { 0 } else { in_vain + 1 };
                 }
                 read => return read.map(|()| snapshot),
@@ -226,6 +234,16 @@ impl Snapshot {
         Ok(Some(serde_json::from_slice(&line)?))
     }
 
+    /// All nodes, parents before their children.
+    pub fn nodes(&self) -> impl Iterator<Item = Result<Node>> {
+        self.paths().filter_map(|path| self.node(path).transpose())
+    }
+
+    /// How often the data of a node has been changed.
+    pub fn version(&self, path: &str) -> Option<i32> {
+        self.nodes.get(path).map(|found| found.stat.version)
+    }
+
     /// Whether there is a node at this path.
     pub fn has(&self, path: &str) -> bool {
         self.nodes.contains_key(path)
@@ -335,6 +353,21 @@ fn holds_at(zxid: i64, read: &Stat, now: &Stat) -> bool {
         && is_same(read.cversion, now.cversion, now.pzxid)
 }
 
+/// Checks a path in ZooKeeper that a user has typed.
+pub fn path(text: &str) -> Result<String, &'static str> {
+    let parts = text.strip_prefix('/').map(|rest| rest.trim_end_matches('/'));
+    match parts {
+        Some(parts) if parts.is_empty() || !parts.split('/').any(str::is_empty) => Ok(format!("/{parts}")),
+        _ => Err("a path in ZooKeeper begins with /, such as /marathon/my_marathon"),
+    }
+}
+
+/// Whether a path is another one, or below it.
+pub fn is_within(path: &str, folder: &str) -> bool {
+    let rest = path.strip_prefix(folder.trim_end_matches('/'));
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
 /// The path of a child.
 pub fn child(path: &str, name: &str) -> String {
     format!("{}/{name}", path.trim_end_matches('/'))
@@ -389,6 +422,33 @@ mod tests {
             (Stat { czxid: 11, ..read }, false),
         ] {
             assert_eq!(holds_at(10, &read, &now), expected, "{now:?}");
+        }
+    }
+
+    #[test]
+    fn paths_are_below_their_folders() {
+        for (path, folder, expected) in [
+            ("/a", "/", true),
+            ("/a/b", "/a", true),
+            ("/a", "/a", true),
+            ("/ab", "/a", false),
+            ("/a", "/a/b", false),
+        ] {
+            assert_eq!(is_within(path, folder), expected, "{path} {folder}");
+        }
+    }
+
+    #[test]
+    fn paths_are_absolute() {
+        for (text, expected) in [
+            ("/", Some("/")),
+            ("/marathon/", Some("/marathon")),
+            ("/marathon/my_marathon", Some("/marathon/my_marathon")),
+            ("marathon", None),
+            ("", None),
+            ("/a//b", None),
+        ] {
+            assert_eq!(path(text).ok().as_deref(), expected, "{text}");
         }
     }
 

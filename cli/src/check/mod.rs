@@ -33,7 +33,7 @@ pub type Answer<T> = Result<T, String>;
 #[derive(Debug, Args)]
 pub struct Check {
     /// Checks the cluster for the MesosCloud in this YAML file, which need not exist yet. Without it, the cluster is checked for the
-    /// selected cloud, or for one with the default settings.
+    /// selected cloud, or for one with the default settings. Images are not checked: a cloud's conditions say if one cannot be pulled.
     #[arg(short, long)]
     file: Option<PathBuf>,
 }

@@ -4,13 +4,15 @@ use anyhow::Result;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
-use mesoscloud_crds::status::MesosCloudStatus;
+use mesoscloud_common::cloud::backup;
+use mesoscloud_crds::status::{BackupResult, MesosCloudStatus};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use tokio::join;
 
 use super::finding::Finding;
 use super::{Answer, answer};
 use crate::apps::{apps_of, pods_of};
+use crate::backup::Mark;
 use crate::cloud::Cloud;
 use crate::status::is_problem;
 
@@ -20,9 +22,12 @@ const LISTED: usize = 10;
 /// The conditions, the leaders, and the apps.
 pub async fn check(client: &Client, object: MesosCloud) -> Vec<Finding> {
     let status = object.status.clone().unwrap_or_default();
-    let mut findings = components(&status);
+    let unfinished = Mark::of(&object).map(|mark| Finding::Bad(mark.problem(), Mark::REMEDY.to_owned()));
+    let mut findings = Vec::from_iter(unfinished);
+    findings.extend(components(&status));
     findings.extend(whole(&status));
     findings.push(leaders(&status, object.spec.external.is_none()));
+    findings.push(backups(&object));
 
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let declared = Api::<MarathonApp>::namespaced(client.clone(), &namespace);
@@ -137,6 +142,37 @@ fn leaders(status: &MesosCloudStatus, has_members: bool) -> Finding {
         "wait some seconds for the election. If nobody leads then, `kubectl mesos status --watch` shows what is missing"
             .to_owned(),
     )
+}
+
+/// Whether the cloud has scheduled backups, and how the last one went.
+fn backups(cloud: &MesosCloud) -> Finding {
+    let Some(setting) = &cloud.spec.backup else {
+        return Finding::Doubt(
+            "no backups are scheduled".to_owned(),
+            "set spec.backup, unless something else runs `kubectl mesos backup`".to_owned(),
+        );
+    };
+    let results = cloud.status.as_ref().and_then(|status| status.backup.clone());
+    let results = results.unwrap_or_default();
+    let time = |result: &BackupResult| result.time.0.strftime("%F %T UTC").to_string();
+    match (results.current_failure(), &results.last_success) {
+        (Some(failure), _) => Finding::Bad(
+            format!("the backup at {} has failed", time(failure)),
+            failure.message.clone(),
+        ),
+        (None, Some(success)) => Finding::Good(format!("the last backup was made at {}", time(success))),
+        (None, None) => Finding::Doubt(
+            format!(
+                "no backup has been made yet; the schedule is {}",
+                setting.schedule
+            ),
+            format!(
+                "`kubectl create job -n {} --from=cronjob/{} first` makes one now",
+                cloud.namespace().unwrap_or_default(),
+                backup::name(&cloud.name_any())
+            ),
+        ),
+    }
 }
 
 /// An app or pod of Marathon's: its id, how many instances serve, and how many there should be.

@@ -6,14 +6,15 @@ use anyhow::{Context as _, Result, bail, ensure};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::ListParams;
 use kube::{Api, Client, Error, ResourceExt};
-use mesoscloud_crds::MesosCloud;
 use mesoscloud_crds::spec::MesosCloudSpec;
+use mesoscloud_crds::{MesosCloud, definition};
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::timeout;
 
 use super::{Answer, TIMEOUT, answer};
 use crate::cloud::{Cloud, Selection};
+use crate::json::{fields, items};
 
 /// A cloud, which need not exist.
 pub struct Subject {
@@ -58,23 +59,19 @@ impl Subject {
 
     /// The selected cloud, if there is one.
     pub async fn in_cluster(client: &Client, selection: &Selection) -> Result<Self> {
-        let namespace = client.default_namespace().to_owned();
-        let clouds = Api::<MesosCloud>::default_namespaced(client.clone());
-        let has_clouds = async {
-            match clouds.list(&ListParams::default().limit(1)).await {
-                // The cluster lacks even the definition.
-                Err(Error::Api(status)) if status.is_not_found() => Ok(false),
-                listed => listed.map(|clouds| !clouds.items.is_empty()),
-            }
-        };
-        let live = match answer(has_clouds).await {
-            Ok(false) if selection.cloud.is_none() => Ok(None),
-            Ok(_) => {
-                let found = timeout(TIMEOUT, Cloud::find(client, selection)).await;
-                Ok(Some(found.context("the cluster does not answer")??.object))
-            }
-            Err(why) => Err(why),
-        };
+        let mut namespace = client.default_namespace().to_owned();
+        let mut live = selected(client, selection).await?;
+        // Then it means the namespace that `create` does.
+        if matches!(live, Ok(None)) && selection.namespace_of_new_cloud(client) != namespace {
+            selection
+                .namespace_of_new_cloud(client)
+                .clone_into(&mut namespace);
+            let selection = Selection {
+                namespace: Some(namespace.clone()),
+                ..selection.clone()
+            };
+            live = selected(&selection.client().await?, &selection).await?;
+        }
         let (name, spec) = match &live {
             Ok(Some(cloud)) => (format!("MesosCloud {}", cloud.name_any()), cloud.spec.clone()),
             _ => (
@@ -103,6 +100,43 @@ impl Subject {
     }
 }
 
+/// The selected cloud in the client's namespace, if it has any.
+async fn selected(client: &Client, selection: &Selection) -> Result<Answer<Option<MesosCloud>>> {
+    let clouds = Api::<MesosCloud>::default_namespaced(client.clone());
+    let has_clouds = async {
+        match clouds.list(&ListParams::default().limit(1)).await {
+            // The cluster lacks even the definition.
+            Err(Error::Api(status)) if status.is_not_found() => Ok(false),
+            listed => listed.map(|clouds| !clouds.items.is_empty()),
+        }
+    };
+    Ok(match answer(has_clouds).await {
+        Ok(false) if selection.cloud.is_none() => Ok(None),
+        Ok(_) => {
+            let found = timeout(TIMEOUT, Cloud::find(client, selection)).await;
+            Ok(Some(found.context("the cluster does not answer")??.object))
+        }
+        Err(why) => Err(why),
+    })
+}
+
+/// Adds the paths of the fields that a schema does not know, and that `kubectl apply` therefore refuses.
+fn unknown_fields(path: &str, value: &Value, schema: &Value, found: &mut Vec<String>) {
+    for (index, item) in items(value).enumerate() {
+        unknown_fields(&format!("{path}[{index}]"), item, &schema["items"], found);
+    }
+    let Some(known) = schema.get("properties") else {
+        return;
+    };
+    for (name, value) in fields(value) {
+        match known.get(name) {
+            Some(schema) => unknown_fields(&format!("{path}.{name}"), value, schema, found),
+            None if schema["x-kubernetes-preserve-unknown-fields"] == true => {}
+            None => found.push(format!("{path}.{name}")),
+        }
+    }
+}
+
 /// The chosen cloud of a YAML file, and the Namespaces in it.
 pub fn read(text: &str, chosen: Option<&str>) -> Result<(MesosCloud, Vec<Namespace>)> {
     let (mut clouds, mut namespaces) = (Vec::new(), Vec::new());
@@ -110,6 +144,19 @@ pub fn read(text: &str, chosen: Option<&str>) -> Result<(MesosCloud, Vec<Namespa
         let object = Value::deserialize(document)?;
         match object["kind"].as_str() {
             Some("MesosCloud") => {
+                let (definition, mut unknown) = (serde_json::to_value(definition())?, Vec::new());
+                let schema = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+                unknown_fields(
+                    "spec",
+                    &object["spec"],
+                    &schema["properties"]["spec"],
+                    &mut unknown,
+                );
+                ensure!(
+                    unknown.is_empty(),
+                    "a MesosCloud has no field {}: check the spelling",
+                    unknown.join(", ")
+                );
                 let cloud: MesosCloud =
                     serde_json::from_value(object).context("the MesosCloud is invalid")?;
                 clouds.push(cloud);
@@ -168,6 +215,14 @@ mod tests {
                 cloud("{name: blue}", "{masters: {replicas: many}}"),
                 None,
                 Err("invalid type"),
+            ),
+            (
+                cloud(
+                    "{name: blue}",
+                    "{slaves: {engin: Pod, env: [{nam: A}], nodeSelector: {any: x}}}",
+                ),
+                None,
+                Err("no field spec.slaves.engin, spec.slaves.env[0].nam: "),
             ),
             (
                 cloud("{name: blue, namespace: a/b}", "{}"),

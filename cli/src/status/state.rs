@@ -8,6 +8,8 @@ use mesoscloud_crds::status::{Leader, Members};
 use mesoscloud_crds::{MarathonApp, MesosCloud, MesosCloudStatus};
 use serde::Serialize;
 
+use crate::backup::Mark;
+
 /// What `--help` says about the fields of a cloud.
 pub const FIELDS: &str = "\
 Fields of `-o json`; with --all-namespaces, a list of clouds has them:
@@ -63,6 +65,15 @@ impl State {
         let (name, status) = (cloud.name_any(), cloud.status.clone().unwrap_or_default());
         let leaders = status.leaders;
         let mut problems = problems(None, &status.conditions);
+        if let Some(mark) = Mark::of(cloud) {
+            let unfinished = Problem {
+                app: None,
+                type_: "Restore".to_owned(),
+                reason: "Unfinished".to_owned(),
+                message: format!("{}: {}", mark.problem(), Mark::REMEDY),
+            };
+            problems.insert(0, unfinished);
+        }
         let is_its_own = |app: &&MarathonApp| {
             app.metadata.namespace == cloud.metadata.namespace && app.spec.cloud_ref.name == name
         };

@@ -4,6 +4,7 @@ use std::process::Output;
 
 use serde_json::json;
 
+use crate::api::Api;
 use crate::cluster::{Cluster, Marathon};
 use crate::{printed, told};
 
@@ -70,6 +71,7 @@ async fn a_cloud_is_checked_with_its_apps() {
     for expected in [
         "\nMesosCloud cloud in namespace estate\n",
         "✗ no operator has looked at the cloud yet\n",
+        "! no backups are scheduled\n",
         "✗ no ZooKeeper member, and no Mesos master leads\n",
         "taken over\\u0007\\u202e has 1 of 2 instances\n",
     ] {
@@ -80,4 +82,24 @@ async fn a_cloud_is_checked_with_its_apps() {
         !found.contains(|c: char| c != '\n' && (c.is_control() || c == '\u{202e}')),
         "{found:?}"
     );
+}
+
+#[tokio::test]
+async fn without_a_namespace_the_cloud_is_looked_for_where_create_puts_it() {
+    let api = Api::start(json!({"version": {"major": "1", "minor": "35"}})).await;
+    let config = api.folder.path().join("config");
+    std::fs::write(
+        &config,
+        std::fs::read_to_string(&config)
+            .unwrap()
+            .replace("estate", "default"),
+    )
+    .unwrap();
+    for (arguments, namespace) in [
+        (&["check"][..], "mesoscloud"),
+        (&["check", "-n", "default"], "default"),
+    ] {
+        let found = String::from_utf8(api.command(arguments).output().await.unwrap().stdout).unwrap();
+        assert!(found.contains(&format!("namespace {namespace} ")), "{found}");
+    }
 }

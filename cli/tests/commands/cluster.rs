@@ -335,7 +335,7 @@ async fn execute(client: TcpStream, is_tail: bool) -> Result<(), Box<dyn std::er
     clippy::unnecessary_wraps,
     reason = "the library's signature"
 )]
-fn choose_protocol(
+pub fn choose_protocol(
     _: &server::Request,
     mut response: server::Response,
 ) -> Result<server::Response, server::ErrorResponse> {

@@ -39,7 +39,7 @@ async fn they_only_change_the_annotation_that_they_are_about() {
             "is resumed",
         ),
         (&running, &["resume"], None, "is not paused"),
-        (&restoring, &["resume"], None, "a restore that has not finished"),
+        (&restoring, &["resume"], None, "a restore has not finished"),
         (
             &running,
             &["update"],

@@ -22,7 +22,7 @@ async fn api() -> Api {
         "compiler": "", "platform": "",
     });
     Api::start(
-        json!({"version": version, "nodes": [node], "pods": [], "storageclasses": [class], "taken": cloud}),
+        json!({"version": version, "nodes": [node], "pods": [], "storageclasses": [class], "taken": cloud, "shared": {"metadata": {"name": "shared"}}}),
     )
     .await
 }
@@ -47,6 +47,22 @@ async fn a_cloud_is_printed_and_nothing_is_written() {
         assert_eq!(cloud["spec"]["zookeeper"]["storage"]["storageClassName"], "fast");
     }
     assert_eq!(api.changes(), [""; 0]);
+}
+
+#[tokio::test]
+async fn a_namespace_that_exists_is_not_in_the_file_and_so_not_deleted_with_it() {
+    let text = printed(
+        &api()
+            .await
+            .command(&["create", "-n", "shared"])
+            .output()
+            .await
+            .unwrap(),
+    );
+    assert!(
+        !text.contains("kind: Namespace") && text.contains("kubectl label namespace shared"),
+        "{text}"
+    );
 }
 
 #[tokio::test]

@@ -14,6 +14,7 @@ pub mod mesos;
 mod port;
 mod program;
 pub mod released;
+pub mod s3;
 pub mod testbed;
 pub mod wait;
 pub mod zookeeper;

@@ -18,9 +18,15 @@ pub struct Program {
 impl Program {
     /// Starts a program with `settings` as its whole environment.
     pub fn start(program: impl AsRef<Path>, settings: &[(&str, &str)]) -> Self {
+        Self::start_with(program, &[], settings)
+    }
+
+    /// The same, with arguments.
+    pub fn start_with(program: impl AsRef<Path>, arguments: &[&str], settings: &[(&str, &str)]) -> Self {
         let directory = TempDir::new().unwrap();
         let log = File::create(directory.path().join("log")).unwrap();
         let child = Command::new(program.as_ref())
+            .args(arguments)
             .env_clear()
             .envs(settings.iter().copied())
             .stdin(Stdio::null())

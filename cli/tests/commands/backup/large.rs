@@ -18,18 +18,20 @@ use crate::{printed, told};
 const NODES: u64 = 4;
 const NODE_SIZE: usize = 1_000_000;
 
-/// A cloud whose ZooKeeper has these nodes, which hardly get smaller.
+/// The data of a large node, which hardly gets smaller.
+pub fn noise(node: u64) -> String {
+    let mut state = node + 1;
+    let noise = std::iter::repeat_with(|| {
+        state ^= state << 13;
+        state ^= state >> 7;
+        state ^= state << 17;
+        char::from(b'0' + (state >> 58) as u8)
+    });
+    noise.take(NODE_SIZE).collect()
+}
+
+/// A cloud whose ZooKeeper has so many of them.
 async fn fill(zookeeper: &ZooKeeper, nodes: u64) -> (Cluster, Client) {
-    let noise = |node: u64| -> String {
-        let mut state = node + 1;
-        let noise = std::iter::repeat_with(|| {
-            state ^= state << 13;
-            state ^= state >> 7;
-            state ^= state << 17;
-            char::from(b'0' + (state >> 58) as u8)
-        });
-        noise.take(NODE_SIZE).collect()
-    };
     // That takes a while, in which a session would be lost.
     let nodes: Vec<_> = (0..nodes).map(noise).collect();
     let client = zookeeper.client().await;

@@ -1,8 +1,12 @@
 //! `backup` and `restore`, with a real ZooKeeper.
 
+mod bucket;
 mod cluster;
 mod forwarding;
+mod interrupted;
 mod large;
+mod losses;
+mod state;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -63,7 +67,7 @@ async fn content(client: &Client) -> BTreeMap<String, String> {
                 continue;
             };
             if path != "/zookeeper" && stat.ephemeral_owner == 0 {
-                let data = String::from_utf8(data).unwrap();
+                let data = data.escape_ascii();
                 found.insert(path.clone(), format!("{data} {acl:?}"));
                 rest.push(path);
             }
@@ -203,7 +207,7 @@ async fn apps_are_replaced_only_on_demand_and_an_interrupted_restore_is_finished
     let app = |name: &str| format!("{MARATHON}/mesoscloud/apps/_{name}");
     create(&client, &app("web"), "first", Acls::anyone_all()).await;
     create(&client, "/chronos/state", "jobs", Acls::anyone_all()).await;
-    let mut objects = cloud("cloud", json!({}));
+    let mut objects = cloud("cloud", json!({"marathon": {"implementation": "MesosCloud"}}));
     objects.extend([marathon_app("web"), marathon_app("db")]);
     let cluster = Cluster::start(&zookeeper, objects).await;
     let (file, before) = (cluster.file("cloud.tar.gz"), content(&client).await);
@@ -272,7 +276,10 @@ async fn a_cloud_is_created_under_another_name() {
     let client = zookeeper.client().await;
     let app = format!("{MARATHON}/mesoscloud/apps/_web");
     create(&client, &app, "first", Acls::anyone_all()).await;
-    let mut objects = cloud("cloud", json!({"masters": {"replicas": 5}}));
+    let mut objects = cloud(
+        "cloud",
+        json!({"masters": {"replicas": 5}, "marathon": {"implementation": "MesosCloud"}}),
+    );
     objects.push(marathon_app("web"));
     let cluster = Cluster::start(&zookeeper, objects).await;
     let (file, before) = (cluster.file("cloud.tar.gz"), content(&client).await);

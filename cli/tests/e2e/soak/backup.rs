@@ -1,5 +1,5 @@
-//! Types the commands of docs/backup.md: a cloud loses ZooKeeper's disks and is restored while its app runs, and then it becomes a cloud of
-//! another name. At last the page's CronJob makes a backup.
+//! A cloud loses ZooKeeper's disks and is restored while its app runs. It loses them again, and its old tasks are ended. Then the archive
+//! becomes a cloud of another name, of which the CronJob of the first release's manual makes a backup.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::mesos_anywhere;
 
-const PAGE: &str = include_str!("../../../../docs/backup.md");
+const CRON_JOB: &str = include_str!("cron-job-1ae1563.yaml");
 const ID: &str = "/web";
 /// What Marathon computes anew for each answer.
 const COMPUTED: [&str; 5] = [
@@ -66,18 +66,26 @@ fn a_cloud_is_restored_while_its_app_runs_and_under_another_name() -> Result {
         let saved = mesos_anywhere(&[&of_cloud[..], &["backup", &file]].concat()).await?;
         println!("{} in {:?}", saved.trim(), begun.elapsed());
 
-        // The operator starts the app once more, for a Marathon that knows nothing.
         lose_zookeeper(&cloud).await?;
-        let other = marathon.wait_for_healthy_task(ID, Some(&task.id)).await?;
+        cloud.wait_for_condition("Stalled", "True", "StateLost").await?;
+        let refused = mesos_anywhere(&[&of_cloud[..], &["backup", "-"]].concat()).await;
+        assert!(refused.is_err_and(|error| error.to_string().contains("has lost its state")));
         docker::assert_task_runs(&task.id).await?;
         let begun = Instant::now();
-        let restore = [&of_cloud[..], &["restore", "--replace", &file]].concat();
+        let restore = [&of_cloud[..], &["restore", &file]].concat();
         println!("{} in {:?}", mesos_anywhere(&restore).await?, begun.elapsed());
         assert_eq!(marathon.wait_for_healthy_task(ID, None).await?.id, task.id);
-        docker::wait_until_task_is_stopped(&other.id).await?;
         cloud.wait_until_settled().await?;
         assert_eq!(apps(&address).await?, before);
         assert_eq!(marathon.wait_for_healthy_task(ID, None).await?.id, task.id);
+
+        lose_zookeeper(&cloud).await?;
+        cloud.wait_for_condition("Stalled", "True", "StateLost").await?;
+        let former = cloud.status().await?.framework_id.context("no framework")?;
+        mesos_anywhere(&[&of_cloud[..], &["teardown", &former]].concat()).await?;
+        docker::wait_until_task_is_stopped(&task.id).await?;
+        cloud.wait_until_settled().await?;
+        marathon.wait_for_healthy_task(ID, Some(&task.id)).await?;
 
         cloud
             .cluster
@@ -156,12 +164,10 @@ async fn lose_zookeeper(cloud: &Cloud) -> Result {
     cloud.wait_for_restart(name, identity).await
 }
 
-/// Applies what the page says, and has it make a backup.
+/// Applies the CronJob, and has it make a backup.
 async fn run_cron_job(fixture: &Fixture, cloud: &Cloud) -> Result {
-    let (_, objects) = PAGE.split_once("```yaml\n").context("the page has a CronJob")?;
-    let (objects, _) = objects.split_once("```").context("it ends")?;
     let image = operator::image(&fixture.cluster).await?;
-    let objects = objects.replace("registry.example/mesoscloud-operator:0.1.0", &image);
+    let objects = CRON_JOB.replace("registry.example/mesoscloud-operator:0.1.0", &image);
     let own = format!("namespace: {}", cloud.namespace);
     let objects = objects.replace("namespace: mesoscloud", &own);
     let own = format!("--cloud={}", cloud.name);

@@ -59,14 +59,8 @@ fn zookeeper_keeps_its_data_on_new_disks() -> Result {
             lose_disk(cloud, claim).await?;
         }
         estate.reader.types("All disks are gone", &[]).await?;
-        cloud.wait_until_settled().await?;
-        eventually("Marathon says why it starts no app", async || {
-            let log = cloud.log("cloud-marathon-0", "marathon").await?;
-            let says_so = log.contains("ZooKeeper has no state of it");
-            Ok(says_so.then_some(()).ok_or(log))
-        })
-        .await?;
-        estate.reader.types_next("All disks are gone").await?;
+        cloud.wait_for_condition("Stalled", "True", "StateLost").await?;
+        estate.reader.types("Marathon has lost its state", &[]).await?;
         estate.has_its_task("the backup").await
     })
 }

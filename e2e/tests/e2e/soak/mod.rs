@@ -1,6 +1,7 @@
 //! Tests that take minutes, because they wait for timeouts or repeat what a shorter test shows.
 
 mod apps;
+mod backups;
 mod chaos;
 mod emergencies;
 mod gitops;

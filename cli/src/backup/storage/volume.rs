@@ -1,0 +1,140 @@
+//! Reads the archives on a claim, through a pod that mounts it for a moment. The operator's image has no shell, so the pod runs this
+//! program too.
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Seek as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use clap::Subcommand;
+use k8s_openapi::api::batch::v1::CronJob;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, ObjectMeta, PostParams};
+use kube::runtime::wait::{await_condition, conditions};
+use mesoscloud_common::cloud::backup::{self, PROGRAM};
+use tokio::io::{AsyncWrite, AsyncWriteExt as _};
+use tokio::time::{sleep, timeout};
+
+use crate::backup::interruption::unless_interrupted;
+use crate::cloud::Cloud;
+
+/// How long the pod may take to start.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
+/// After this time, a pod that nobody has deleted ends by itself.
+const LIFETIME: Duration = Duration::from_secs(3600);
+
+/// What runs in the pod.
+#[derive(Debug, Subcommand)]
+pub enum Volume {
+    /// Keeps the pod running.
+    Wait,
+    /// Prints the names and sizes of a directory's files, as JSON.
+    List { directory: PathBuf },
+    /// Prints a file.
+    Read { file: PathBuf },
+}
+
+impl Volume {
+    pub async fn run(&self) -> Result<()> {
+        match self {
+            Self::Wait => sleep(LIFETIME).await,
+            Self::List { directory } => println!("{}", serde_json::to_string(&files(directory)?)?),
+            Self::Read { file } => drop(io::copy(&mut File::open(file)?, &mut io::stdout())?),
+        }
+        Ok(())
+    }
+}
+
+/// The names and sizes of a directory's files. It does not exist before the first backup.
+pub fn files(directory: &Path) -> Result<Vec<(String, u64)>> {
+    let entries = match directory.read_dir() {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let described = entries.map(|entry| {
+        let entry = entry?;
+        Ok((
+            entry.file_name().to_string_lossy().into_owned(),
+            entry.metadata()?.len(),
+        ))
+    });
+    described.collect()
+}
+
+/// Reads the claim of a cloud's backups.
+pub struct Reader<'a> {
+    cloud: &'a Cloud,
+    claim: &'a str,
+}
+
+impl<'a> Reader<'a> {
+    pub fn of(cloud: &'a Cloud, claim: &'a str) -> Self {
+        Self { cloud, claim }
+    }
+
+    pub async fn list(&self, directory: &Path) -> Result<Vec<(String, u64)>> {
+        let mut output = Vec::new();
+        Box::pin(self.run("list", directory, &mut output)).await?;
+        Ok(serde_json::from_slice(&output)?)
+    }
+
+    /// Copies a file into one without a name.
+    pub async fn fetch(&self, path: &Path) -> Result<File> {
+        let mut file = tokio::fs::File::from_std(tempfile::tempfile()?);
+        Box::pin(self.run("read", path, &mut file)).await?;
+        file.flush().await?;
+        let mut file = file.into_std().await;
+        file.rewind()?;
+        Ok(file)
+    }
+
+    async fn run(&self, command: &str, path: &Path, output: &mut (impl AsyncWrite + Unpin)) -> Result<()> {
+        let pods = self.cloud.api::<Pod>();
+        let name = pods
+            .create(&PostParams::default(), &self.pod().await?)
+            .await?
+            .name_any();
+        let done = unless_interrupted(async {
+            let running = await_condition(pods.clone(), &name, conditions::is_pod_running());
+            timeout(START_TIMEOUT, running).await.with_context(|| {
+                let claim = self.claim;
+                format!("the pod that reads it does not start: check that the claim {claim} exists, and that no other node uses it")
+            })??;
+            let program = [PROGRAM, "volume", command, &path.to_string_lossy()];
+            self.cloud
+                .copy_output(&name, backup::COMPONENT, &program, output)
+                .await
+        });
+        let done = Box::pin(done).await;
+        // It has nothing to finish, and ends by itself if this fails.
+        let _ = pods.delete(&name, &DeleteParams::default().grace_period(1)).await;
+        done
+    }
+
+    /// The pod of a scheduled backup, with another command and without labels, so that it does not count as one.
+    async fn pod(&self) -> Result<Pod> {
+        let name = backup::name(&self.cloud.object.name_any());
+        let schedule = self.cloud.api::<CronJob>().get(&name).await;
+        let schedule = schedule.with_context(|| format!("the operator's CronJob {name} cannot be read"))?;
+        let job = schedule.spec.and_then(|spec| spec.job_template.spec);
+        let mut spec = job
+            .and_then(|job| job.template.spec)
+            .context("the CronJob has no pod")?;
+        spec.automount_service_account_token = Some(false);
+        for container in &mut spec.containers {
+            container.command = Some([PROGRAM, "volume", "wait"].map(String::from).into());
+            container.env = None;
+        }
+        Ok(Pod {
+            metadata: ObjectMeta {
+                generate_name: Some(format!("{name}-reader-")),
+                owner_references: schedule.metadata.owner_references,
+                ..ObjectMeta::default()
+            },
+            spec: Some(spec),
+            status: None,
+        })
+    }
+}
