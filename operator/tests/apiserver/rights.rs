@@ -53,7 +53,7 @@ async fn an_operator_of_one_namespace_needs_no_rights_in_others() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newer_image_works_with_a_role_from_before_scheduled_backups() {
     let (server, admin) = ApiServer::shared().await;
-    let roles = manifest_objects(MANIFEST).into_iter();
+    let roles = manifest_objects(MANIFEST);
     let roles = roles.filter(|object| {
         object
             .types
