@@ -190,5 +190,5 @@ async fn an_upload_in_parts_is_whole_or_absent() {
 
     printed(&with_variables(&site, &s3, &backup, &[]).await);
     let planned = printed(&with_variables(&site, &s3, &["restore", "--dry-run", backup[1]], &[]).await);
-    assert!(planned.ends_with("with 0 apps and 0 tasks.\n"), "{planned}");
+    assert!(planned.ends_with("Nothing would change.\n"), "{planned}");
 }
