@@ -55,6 +55,7 @@ impl Listener for ApiServer {
     async fn accept(&mut self) -> (Self::Io, Self::Addr) {
         loop {
             let (stream, address) = self.listener.accept().await.unwrap();
+            stream.set_nodelay(true).unwrap();
             let mut start = [0; 2000];
             let length = stream.peek(&mut start).await.unwrap_or_default();
             let start = String::from_utf8_lossy(&start[..length]);
