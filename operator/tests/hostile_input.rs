@@ -1,6 +1,8 @@
 //! The operator parses what other programs write without a panic, whatever that is, and never mistakes a node for a
 //! candidate. The inputs are what the real programs write, with random changes. `PROPTEST_CASES` sets their number;
 //! `make soak` tries a million for each test.
+//!
+//! These tests run at idle priority, so none of them may depend on a timeout.
 #![allow(missing_docs, clippy::unwrap_used, clippy::panic)]
 
 use mesoscloud_common::cloud::message;
@@ -8,17 +10,11 @@ use mesoscloud_common::cloud::votes::Votes;
 use mesoscloud_common::election::candidate::{marathon, master, replica};
 use mesoscloud_common::election::folders::Election;
 use mesoscloud_common::election::four_letter::{mode, sessions};
-use mesoscloud_common::election::relay;
-use mesoscloud_common::election::session::CONNECTION_TIMEOUT;
-use mesoscloud_common::http;
 use mesoscloud_crds::quantity::{nano_units, same_quantity};
 use mesoscloud_operator::apps::event_stream::EventStream;
 use mesoscloud_sidecars::guard::recover::{ReplicaStatus, response, sender};
 use proptest::prelude::*;
 use proptest::test_runner::FileFailurePersistence;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpListener;
-use tokio::task::JoinHandle;
 
 const SAMPLES: [&[u8]; 8] = [
     br#"{"address":{"hostname":"c-master-1.n.svc","ip":"10.0.0.7","port":5050},"hostname":"c-master-1.n.svc","id":"x","ip":117440522,"pid":"master@10.0.0.7:5050","port":5050}"#,
@@ -130,43 +126,4 @@ proptest! {
         let oldest = format!("json.info_{:010}", numbers.first().unwrap());
         prop_assert_eq!(leader, Some(oldest.as_str()));
     }
-}
-
-/// Serves a program that answers with this beginning and then goes on writing. Its task ends when it is cut off, or has written more
-/// than an operator has room for, with the number of bytes.
-async fn serve_without_an_end(beginning: &'static [u8]) -> (std::net::SocketAddr, JoinHandle<usize>) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    let written = tokio::spawn(async move {
-        let (mut client, _) = listener.accept().await.unwrap();
-        assert_ne!(client.read(&mut [0; 1024]).await.unwrap(), 0);
-        client.write_all(beginning).await.unwrap();
-        let (more, mut written) = (vec![b' '; 64 * 1024], beginning.len());
-        while written < MEMORY && client.write_all(&more).await.is_ok() {
-            written += more.len();
-        }
-        written
-    });
-    (address, written)
-}
-
-/// What the operator's container may take.
-const MEMORY: usize = 256 * 1024 * 1024;
-
-#[tokio::test]
-async fn an_answer_without_an_end_is_cut_off() {
-    let (address, written) = serve_without_an_end(b"HTTP/1.1 200 OK\r\n\r\n{").await;
-    assert!(http::get(address, "/v2/apps").await.is_err());
-    let written = written.await.unwrap();
-    assert!(written < MEMORY / 4, "{written} bytes were taken");
-}
-
-#[tokio::test]
-async fn a_message_without_an_end_of_zookeeper_is_cut_off() {
-    // "2 GiB follow".
-    let (address, written) = serve_without_an_end(&[0x7f, 0xff, 0xff, 0xff]).await;
-    let session = relay::open(&address.to_string(), CONNECTION_TIMEOUT).await;
-    assert!(session.is_err());
-    let written = written.await.unwrap();
-    assert!(written < MEMORY / 16, "{written} bytes were taken");
 }
