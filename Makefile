@@ -35,8 +35,10 @@ up: ## Create the kind cluster, the operator and a sample cloud, if missing
 	[[ -n "$(IS_ON_PATH)" || /usr/local/bin/kubectl-mesos -ef $(CACHE)/bin/kubectl-mesos ]] ||
 		echo "  export PATH=\$$PATH:$(CACHE)/bin   # has kubectl mesos"
 	echo "  kubectl mesos status --context kind-mesoscloud -n mesoscloud"
-	echo "  kubectl apply --context kind-mesoscloud -f manifests/app.yaml"
 	echo "  kubectl mesos ui --context kind-mesoscloud -n mesoscloud"
+	echo "  kubectl apply --context kind-mesoscloud -f manifests/app.yaml"
+	echo "  kubectl wait --context kind-mesoscloud -n mesoscloud --for=condition=Ready marathonapp/hello --timeout=3m"
+	echo "  curl http://hello.localhost:8880"
 
 cloud: ## Create the sample cloud on the existing cluster
 	@$(TESTBED)/cloud $(SAMPLE)

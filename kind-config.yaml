@@ -6,10 +6,11 @@ name: mesoscloud
 nodes:
 - role: control-plane
   extraPortMappings:
-  # The three proxies, at the node ports of manifests/kind.yaml: Mesos, Marathon, ZooKeeper.
+  # The proxies, at the node ports of manifests/kind.yaml: Mesos, Marathon, ZooKeeper, the apps.
   - {listenAddress: 127.0.0.1, hostPort: 5050, containerPort: 30050}
   - {listenAddress: 127.0.0.1, hostPort: 8080, containerPort: 30080}
   - {listenAddress: 127.0.0.1, hostPort: 2181, containerPort: 30181}
+  - {listenAddress: 127.0.0.1, hostPort: 8880, containerPort: 30880}
   # The slaves themselves: the Mesos UI in a browser fetches sandbox pages from them.
   - {listenAddress: 127.0.0.1, hostPort: 5051, containerPort: 5051}
   - {listenAddress: 127.0.0.1, hostPort: 5052, containerPort: 5052}

@@ -31,6 +31,9 @@ spec:
     - jsonPath: .status.summary
       name: Instances
       type: string
+    - jsonPath: .status.address
+      name: Address
+      type: string
     - jsonPath: .spec.cloudRef.name
       name: Cloud
       priority: 1
@@ -238,6 +241,24 @@ spec:
                 - Correct
                 - Report
                 type: string
+              service:
+                description: |-
+                  A Service for the app, with the name of this object and the ports that `kubectl mesos convert` gives. `service: {}` is enough.
+                  The cloud needs `spec.proxies.apps`: <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+                nullable: true
+                properties:
+                  target:
+                    default: Marathon
+                    description: |-
+                      Where the Service leads. The operator changes that only when the new target is ready, and the Service keeps its address.
+
+                      - `Marathon`: to the app's tasks.
+                      - `Deployment`: to the Deployment with the Service's name. The Service then outlives this object.
+                    enum:
+                    - Marathon
+                    - Deployment
+                    type: string
+                type: object
             required:
             - app
             - cloudRef
@@ -248,6 +269,10 @@ spec:
             description: The state of an app, as Marathon reports it.
             nullable: true
             properties:
+              address:
+                description: 'Where pods reach the app''s first port, as `host:port`: at its Service, or else at its service port of the apps proxy.'
+                nullable: true
+                type: string
               addresses:
                 description: Addresses of the app's first ten tasks, as `host:port`. `kubectl mesos apps` shows all.
                 items:
@@ -255,7 +280,7 @@ spec:
                 type: array
               conditions:
                 description: |-
-                  Conditions of the app: `Ready`, `Reconciling` and `Stalled`. Reasons and remedies:
+                  Conditions of the app: `Ready`, `Reconciling`, `Stalled` and `AddressReady`. Reasons and remedies:
                   <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md>
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.

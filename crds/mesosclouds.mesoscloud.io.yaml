@@ -782,7 +782,7 @@ spec:
                       mesos: 5050
                       zookeeper: 2181
                     type: ClusterIP
-                description: HAProxy in front of Mesos, Marathon and ZooKeeper.
+                description: HAProxy in front of Mesos, Marathon, ZooKeeper and the apps.
                 properties:
                   affinity:
                     description: Affinity of these pods, as in a pod's spec.
@@ -796,6 +796,158 @@ spec:
                       podAntiAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
+                    type: object
+                  apps:
+                    description: |-
+                      The proxy in front of the apps, which gives each an address. `apps: {}` enables it, and restarts nothing:
+                      <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+                    nullable: true
+                    properties:
+                      domain:
+                        default: marathon.mesos
+                        description: Domain of the apps' default host names. The app `/shop/web` has the name `web.shop.DOMAIN` on the proxy's HTTP port.
+                        maxLength: 128
+                        minLength: 1
+                        type: string
+                        x-kubernetes-validations:
+                        - message: proxies.apps.domain must be a domain name in lower case, such as apps.example.com
+                          rule: self.matches('^[a-z0-9]+([.-][a-z0-9]+)*$')
+                      from:
+                        description: |-
+                          Clients that can connect to the apps through this proxy, as in a NetworkPolicy. This gives them no access to Marathon. If
+                          left out, these are the pods of the cloud's own namespace, or everybody if `service.type` publishes the proxy. The cloud's
+                          tasks are always admitted.
+                        items:
+                          description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
+                          properties:
+                            ipBlock:
+                              description: ipBlock defines policy on a particular IPBlock. If this field is set then neither of the other fields can be.
+                              properties:
+                                cidr:
+                                  description: cidr is a string representing the IPBlock Valid examples are "192.168.1.0/24" or "2001:db8::/64"
+                                  type: string
+                                except:
+                                  description: except is a slice of CIDRs that should not be included within an IPBlock Valid examples are "192.168.1.0/24" or "2001:db8::/64" Except values will be rejected if they are outside the cidr range
+                                  items:
+                                    type: string
+                                  type: array
+                              required:
+                              - cidr
+                              type: object
+                            namespaceSelector:
+                              description: |-
+                                namespaceSelector selects namespaces using cluster-scoped labels. This field follows standard label selector semantics; if present but empty, it selects all namespaces.
+
+                                If podSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the namespaces selected by namespaceSelector. Otherwise it selects all pods in the namespaces selected by namespaceSelector.
+                              properties:
+                                matchExpressions:
+                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                  items:
+                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                    properties:
+                                      key:
+                                        description: key is the label key that the selector applies to.
+                                        type: string
+                                      operator:
+                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                        type: string
+                                      values:
+                                        description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                  type: object
+                              type: object
+                            podSelector:
+                              description: |-
+                                podSelector is a label selector which selects pods. This field follows standard label selector semantics; if present but empty, it selects all pods.
+
+                                If namespaceSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the Namespaces selected by NamespaceSelector. Otherwise it selects the pods matching podSelector in the policy's own namespace.
+                              properties:
+                                matchExpressions:
+                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                  items:
+                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                    properties:
+                                      key:
+                                        description: key is the label key that the selector applies to.
+                                        type: string
+                                      operator:
+                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                        type: string
+                                      values:
+                                        description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                  type: object
+                              type: object
+                          type: object
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-validations:
+                        - message: each entry of proxies.apps.from must have either an ipBlock, or a podSelector, a namespaceSelector or both
+                          rule: self.all(peer, has(peer.ipBlock) != (has(peer.podSelector) || has(peer.namespaceSelector)))
+                      service:
+                        default:
+                          port: 80
+                          type: ClusterIP
+                        description: The Service of the proxy's HTTP port, which routes by host.
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
+                            description: Annotations of the Service, for example for a load balancer.
+                            type: object
+                          nodePort:
+                            description: Port of the Service on every node. If its type has node ports and you leave this out, Kubernetes chooses one.
+                            format: int32
+                            maximum: 65535.0
+                            minimum: 1.0
+                            nullable: true
+                            type: integer
+                          port:
+                            default: 80
+                            description: Port of the Service.
+                            format: int32
+                            maximum: 65535.0
+                            minimum: 1.0
+                            type: integer
+                          type:
+                            default: ClusterIP
+                            description: |-
+                              How clients reach the Service. Publishing it publishes every app under its default host name.
+
+                              - `ClusterIP`: from inside the cluster.
+                              - `NodePort`: also at a port of every node.
+                              - `LoadBalancer`: also through your provider's load balancer.
+                            enum:
+                            - ClusterIP
+                            - NodePort
+                            - LoadBalancer
+                            type: string
+                        type: object
+                        x-kubernetes-validations:
+                        - message: proxies.apps.service.nodePort requires proxies.apps.service.type NodePort or LoadBalancer
+                          rule: self.type != 'ClusterIP' || !has(self.nodePort)
                     type: object
                   certificate:
                     description: |-
@@ -997,7 +1149,7 @@ spec:
                     default: 5000
                     description: |-
                       Milliseconds for which a request waits for a new leader before it gets a 503. Only GET, HEAD and OPTIONS requests wait. With
-                      0, none does.
+                      0, none does. The clients of an app that has no task wait about as long.
                     format: int32
                     maximum: 30000.0
                     minimum: 0.0
@@ -1108,7 +1260,7 @@ spec:
                         mesos: 5050
                         zookeeper: 2181
                       type: ClusterIP
-                    description: The Services in front of the proxies.
+                    description: The Services in front of the proxies of Mesos, Marathon and ZooKeeper.
                     properties:
                       annotations:
                         additionalProperties:
@@ -1280,6 +1432,9 @@ spec:
                     minimum: 1024.0
                     nullable: true
                     type: integer
+                  clusterDns:
+                    description: Whether the containers of tasks resolve names as a pod in the cloud's namespace does, so that they find Services.
+                    type: boolean
                   containerizers:
                     default:
                     - docker
@@ -2029,7 +2184,7 @@ spec:
             - message: 'proxies.service.nodePorts must be outside slaves.taskPorts: a task could get the same port of the node'
               rule: '!has(self.slaves.taskPorts) || (!has(self.proxies.service.nodePorts.mesos) || self.proxies.service.nodePorts.mesos < self.slaves.taskPorts.begin || self.proxies.service.nodePorts.mesos > self.slaves.taskPorts.end) && (!has(self.proxies.service.nodePorts.marathon) || self.proxies.service.nodePorts.marathon < self.slaves.taskPorts.begin || self.proxies.service.nodePorts.marathon > self.slaves.taskPorts.end) && (!has(self.proxies.service.nodePorts.zookeeper) || self.proxies.service.nodePorts.zookeeper < self.slaves.taskPorts.begin || self.proxies.service.nodePorts.zookeeper > self.slaves.taskPorts.end)'
             - message: 'a cloud with spec.external has no members of its own: remove zookeeper, masters, marathon and slaves'
-              rule: '!has(self.external) || !has(self.zookeeper.affinity) && !has(self.zookeeper.env) && self.zookeeper.image == "mesoscloud/zookeeper:3.4.8-centos-7" && !has(self.zookeeper.imagePullPolicy) && !has(self.zookeeper.imagePullSecrets) && self.zookeeper.maxSessionTimeout == 4000 && !has(self.zookeeper.nodeSelector) && !has(self.zookeeper.podOverrides) && self.zookeeper.replicas == 3 && !has(self.zookeeper.resources.claims) && has(self.zookeeper.resources.limits) && size(self.zookeeper.resources.limits) == 1 && ''memory'' in self.zookeeper.resources.limits && self.zookeeper.resources.limits[''memory''] == "512Mi" && has(self.zookeeper.resources.requests) && size(self.zookeeper.resources.requests) == 2 && ''cpu'' in self.zookeeper.resources.requests && self.zookeeper.resources.requests[''cpu''] == "75m" && ''memory'' in self.zookeeper.resources.requests && self.zookeeper.resources.requests[''memory''] == "192Mi" && self.zookeeper.storage.reclaim == "Retain" && self.zookeeper.storage.size == "1Gi" && !has(self.zookeeper.storage.storageClassName) && self.zookeeper.tickTime == 500 && !has(self.zookeeper.tolerations) && !has(self.masters.affinity) && !has(self.masters.env) && self.masters.guard == true && self.masters.image == "mesoscloud/mesos-master:0.28.1-centos-7" && !has(self.masters.imagePullPolicy) && !has(self.masters.imagePullSecrets) && !has(self.masters.nodeSelector) && !has(self.masters.podOverrides) && self.masters.replicas == 3 && !has(self.masters.resources.claims) && has(self.masters.resources.limits) && size(self.masters.resources.limits) == 1 && ''memory'' in self.masters.resources.limits && self.masters.resources.limits[''memory''] == "1Gi" && has(self.masters.resources.requests) && size(self.masters.resources.requests) == 2 && ''cpu'' in self.masters.resources.requests && self.masters.resources.requests[''cpu''] == "100m" && ''memory'' in self.masters.resources.requests && self.masters.resources.requests[''memory''] == "64Mi" && self.masters.storage.reclaim == "Retain" && self.masters.storage.size == "1Gi" && !has(self.masters.storage.storageClassName) && !has(self.masters.tolerations) && self.masters.zkPath == "/mesos/my_mesos" && !has(self.marathon.affinity) && !has(self.marathon.env) && self.marathon.image == "mesoscloud/marathon:1.1.1-centos-7" && !has(self.marathon.imagePullPolicy) && !has(self.marathon.imagePullSecrets) && !has(self.marathon.implementation) && !has(self.marathon.nodeSelector) && !has(self.marathon.podOverrides) && self.marathon.replicas == 2 && !has(self.marathon.resources.claims) && has(self.marathon.resources.limits) && size(self.marathon.resources.limits) == 1 && ''memory'' in self.marathon.resources.limits && self.marathon.resources.limits[''memory''] == "1Gi" && has(self.marathon.resources.requests) && size(self.marathon.resources.requests) == 2 && ''cpu'' in self.marathon.resources.requests && self.marathon.resources.requests[''cpu''] == "50m" && ''memory'' in self.marathon.resources.requests && self.marathon.resources.requests[''memory''] == "384Mi" && self.marathon.taskUser == "root" && !has(self.marathon.tolerations) && self.marathon.zkPath == "/marathon/my_marathon" && !has(self.slaves.affinity) && !has(self.slaves.attributes) && !has(self.slaves.basePort) && self.slaves.containerizers == ["docker","mesos"] && !has(self.slaves.cpus) && !has(self.slaves.disk) && self.slaves.dockerClient.image == "docker:28.5.2-cli" && self.slaves.engine == "Node" && !has(self.slaves.env) && !has(self.slaves.extraMounts) && !has(self.slaves.hostname) && self.slaves.image == "mesoscloud/mesos-slave:0.28.1-centos-7" && !has(self.slaves.imagePullPolicy) && !has(self.slaves.imagePullSecrets) && !has(self.slaves.mem) && !has(self.slaves.nodeSelector) && self.slaves.perNode == 2 && self.slaves.podEngine.image == "docker:28.5.2-dind" && !has(self.slaves.podEngine.registryMirrors) && !has(self.slaves.podOverrides) && !has(self.slaves.resources.claims) && has(self.slaves.resources.limits) && size(self.slaves.resources.limits) == 1 && ''memory'' in self.slaves.resources.limits && self.slaves.resources.limits[''memory''] == "1Gi" && has(self.slaves.resources.requests) && size(self.slaves.resources.requests) == 2 && ''cpu'' in self.slaves.resources.requests && self.slaves.resources.requests[''cpu''] == "20m" && ''memory'' in self.slaves.resources.requests && self.slaves.resources.requests[''memory''] == "64Mi" && !has(self.slaves.taskPorts) && !has(self.slaves.tolerations) && self.slaves.workDir == "/var/lib/mesoscloud"'
+              rule: '!has(self.external) || !has(self.zookeeper.affinity) && !has(self.zookeeper.env) && self.zookeeper.image == "mesoscloud/zookeeper:3.4.8-centos-7" && !has(self.zookeeper.imagePullPolicy) && !has(self.zookeeper.imagePullSecrets) && self.zookeeper.maxSessionTimeout == 4000 && !has(self.zookeeper.nodeSelector) && !has(self.zookeeper.podOverrides) && self.zookeeper.replicas == 3 && !has(self.zookeeper.resources.claims) && has(self.zookeeper.resources.limits) && size(self.zookeeper.resources.limits) == 1 && ''memory'' in self.zookeeper.resources.limits && self.zookeeper.resources.limits[''memory''] == "512Mi" && has(self.zookeeper.resources.requests) && size(self.zookeeper.resources.requests) == 2 && ''cpu'' in self.zookeeper.resources.requests && self.zookeeper.resources.requests[''cpu''] == "75m" && ''memory'' in self.zookeeper.resources.requests && self.zookeeper.resources.requests[''memory''] == "192Mi" && self.zookeeper.storage.reclaim == "Retain" && self.zookeeper.storage.size == "1Gi" && !has(self.zookeeper.storage.storageClassName) && self.zookeeper.tickTime == 500 && !has(self.zookeeper.tolerations) && !has(self.masters.affinity) && !has(self.masters.env) && self.masters.guard == true && self.masters.image == "mesoscloud/mesos-master:0.28.1-centos-7" && !has(self.masters.imagePullPolicy) && !has(self.masters.imagePullSecrets) && !has(self.masters.nodeSelector) && !has(self.masters.podOverrides) && self.masters.replicas == 3 && !has(self.masters.resources.claims) && has(self.masters.resources.limits) && size(self.masters.resources.limits) == 1 && ''memory'' in self.masters.resources.limits && self.masters.resources.limits[''memory''] == "1Gi" && has(self.masters.resources.requests) && size(self.masters.resources.requests) == 2 && ''cpu'' in self.masters.resources.requests && self.masters.resources.requests[''cpu''] == "100m" && ''memory'' in self.masters.resources.requests && self.masters.resources.requests[''memory''] == "64Mi" && self.masters.storage.reclaim == "Retain" && self.masters.storage.size == "1Gi" && !has(self.masters.storage.storageClassName) && !has(self.masters.tolerations) && self.masters.zkPath == "/mesos/my_mesos" && !has(self.marathon.affinity) && !has(self.marathon.env) && self.marathon.image == "mesoscloud/marathon:1.1.1-centos-7" && !has(self.marathon.imagePullPolicy) && !has(self.marathon.imagePullSecrets) && !has(self.marathon.implementation) && !has(self.marathon.nodeSelector) && !has(self.marathon.podOverrides) && self.marathon.replicas == 2 && !has(self.marathon.resources.claims) && has(self.marathon.resources.limits) && size(self.marathon.resources.limits) == 1 && ''memory'' in self.marathon.resources.limits && self.marathon.resources.limits[''memory''] == "1Gi" && has(self.marathon.resources.requests) && size(self.marathon.resources.requests) == 2 && ''cpu'' in self.marathon.resources.requests && self.marathon.resources.requests[''cpu''] == "50m" && ''memory'' in self.marathon.resources.requests && self.marathon.resources.requests[''memory''] == "384Mi" && self.marathon.taskUser == "root" && !has(self.marathon.tolerations) && self.marathon.zkPath == "/marathon/my_marathon" && !has(self.slaves.affinity) && !has(self.slaves.attributes) && !has(self.slaves.basePort) && !has(self.slaves.clusterDns) && self.slaves.containerizers == ["docker","mesos"] && !has(self.slaves.cpus) && !has(self.slaves.disk) && self.slaves.dockerClient.image == "docker:28.5.2-cli" && self.slaves.engine == "Node" && !has(self.slaves.env) && !has(self.slaves.extraMounts) && !has(self.slaves.hostname) && self.slaves.image == "mesoscloud/mesos-slave:0.28.1-centos-7" && !has(self.slaves.imagePullPolicy) && !has(self.slaves.imagePullSecrets) && !has(self.slaves.mem) && !has(self.slaves.nodeSelector) && self.slaves.perNode == 2 && self.slaves.podEngine.image == "docker:28.5.2-dind" && !has(self.slaves.podEngine.registryMirrors) && !has(self.slaves.podOverrides) && !has(self.slaves.resources.claims) && has(self.slaves.resources.limits) && size(self.slaves.resources.limits) == 1 && ''memory'' in self.slaves.resources.limits && self.slaves.resources.limits[''memory''] == "1Gi" && has(self.slaves.resources.requests) && size(self.slaves.resources.requests) == 2 && ''cpu'' in self.slaves.resources.requests && self.slaves.resources.requests[''cpu''] == "20m" && ''memory'' in self.slaves.resources.requests && self.slaves.resources.requests[''memory''] == "64Mi" && !has(self.slaves.taskPorts) && !has(self.slaves.tolerations) && self.slaves.workDir == "/var/lib/mesoscloud"'
             - message: 'spec.external can be neither added to a cloud nor removed from it: create another MesosCloud'
               rule: has(self.external) == has(oldSelf.external)
           status:
@@ -2122,7 +2277,7 @@ spec:
                       description: IP address.
                       type: string
                     component:
-                      description: 'Component: `zookeeper`, `master`, `marathon`, `slave`, `mesos-proxy`, `marathon-proxy` or `zk-proxy`.'
+                      description: 'Component: `zookeeper`, `master`, `marathon`, `slave`, `mesos-proxy`, `marathon-proxy`, `zk-proxy` or `apps-proxy`.'
                       type: string
                     name:
                       description: Name of the member, which is also the name of its Service or pod.

@@ -6,6 +6,7 @@ metadata:
   namespace: mesoscloud
 spec:
   cloudRef: {name: cloud}
+  service: {} # hello.mesoscloud:8080
   app:
     id: /hello
     cpus: 0.1

@@ -1,5 +1,5 @@
 # A whole cloud on a kind cluster of your own machine, as `make up` creates it: its proxies are published at ports of the node, which
-# kind-config.yaml leads to 127.0.0.1:5050, :8080 and :2181. Everyone who can reach these ports is root on the node.
+# kind-config.yaml leads to 127.0.0.1:5050, :8080, :2181 and :8880. Everyone who can reach these ports is root on the node.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -24,9 +24,17 @@ spec:
   zookeeper:
     image: zookeeper:3.9.3
   proxies:
+    resources: # less CPU than the default, which leaves room on a machine with two cores
+      requests: {cpu: 20m, memory: 32Mi}
+      limits: {memory: 256Mi}
     service:
       type: NodePort
       nodePorts:
         mesos: 30050
         marathon: 30080
         zookeeper: 30181
+    apps:
+      domain: localhost # the app /hello is at http://hello.localhost:8880
+      service:
+        type: NodePort
+        nodePort: 30880

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, Result};
 use kube::ResourceExt;
 use kube::api::ListParams;
+use mesoscloud_common::app::service::{LONGEST_NAME, service_name};
 use mesoscloud_crds::MarathonApp;
 use reqwest::Method;
 use serde::Serialize;
@@ -18,8 +19,6 @@ use crate::status::table;
 
 /// Path of the pods, which exist since Marathon 1.4.
 const PODS: &str = "/v2/pods/::status";
-/// Longest name of a Service.
-const LONGEST_NAME: usize = 63;
 
 /// Checks the id of an app, which becomes part of a URL.
 pub fn id(text: &str) -> Result<String, &'static str> {
@@ -274,17 +273,7 @@ impl Names {
 
     /// A name that is not in use yet and is also valid for a Service: `/shop/Web.v2` becomes `shop-web-v2`.
     fn unused(&mut self, id: &str) -> String {
-        let mut name = id
-            .to_lowercase()
-            .replace(|c: char| !c.is_ascii_alphanumeric(), "-");
-        name = name.trim_matches('-').to_owned();
-        if name.starts_with(|first: char| first.is_ascii_digit()) {
-            name.insert_str(0, "app-");
-        }
-        let cut = |length: usize| {
-            let name: String = name.chars().take(length).collect();
-            name.trim_end_matches('-').to_owned()
-        };
+        let cut = |length| service_name(id, length);
         let mut free = cut(LONGEST_NAME);
         let mut number = 1;
         while !self.0.insert(free.clone()) {

@@ -125,6 +125,7 @@ fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<P
     reasons.extend([
         ("/spec/zookeeper/storage", of_storage.clone()),
         ("/spec/masters/storage", of_storage),
+        ("/spec/proxies/apps", "gives every app an address".to_owned()),
         (
             "/spec/marathon/implementation",
             format!("cannot change later. If you need Marathon's pods or volumes, write `image: {marathon}` instead"),
@@ -136,6 +137,7 @@ fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<P
             "masters": {"image": master, "replicas": members, "storage": storage},
             "marathon": {"implementation": "MesosCloud", "replicas": marathons},
             "slaves": slaves,
+            "proxies": {"apps": {}},
         });
         let room = machines.room(&serde_json::from_value::<MesosCloudSpec>(spec.clone())?, |_| {
             false
@@ -196,7 +198,7 @@ fn slaves(machines: &Machines) -> (Value, Comments) {
     let cpus = (left.cpu / NANO).max(1);
     let memory = (left.memory / (NANO << 20) / 2 / STEP).max(2) * STEP;
     let offer = "what each slave offers to its tasks: the processors that every node has left, and half of the memory";
-    let mut slaves = json!({"image": IMAGES[3], "perNode": 1});
+    let mut slaves = json!({"image": IMAGES[3], "perNode": 1, "clusterDns": true});
     let runtimes = machines.nodes.as_ref().map(|nodes| runtimes(nodes, &anywhere));
     let runtimes = runtimes.unwrap_or_default();
     if runtimes == ["docker"] {

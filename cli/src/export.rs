@@ -3,7 +3,8 @@
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
 use kube::ResourceExt as _;
-use mesoscloud_crds::app::{DeletionPolicy, Drift};
+use mesoscloud_common::app::ports::PortFields;
+use mesoscloud_crds::app::{AppService, DeletionPolicy, Drift};
 use serde_json::{Value, json};
 
 use crate::apps::{App, Names, apps_of, pods_of, taken_names};
@@ -140,6 +141,8 @@ fn access(secret: &Value) -> [Value; 2] {
 
 /// The MarathonApp of an app. If one exists, its other settings are kept.
 fn manifest(app: &App, definition: Value, secret: Option<&Value>, name: &str, cloud: &str) -> Value {
+    let ports = PortFields::of(&definition).ports();
+    let has_tcp_port = ports.iter().any(|port| port.protocols.contains(&"TCP"));
     let mut spec = json!({"cloudRef": {"name": cloud}, "app": definition});
     let declared = app.declared.as_ref().map(|declared| &declared.spec);
     let sources = declared.map_or(&[][..], |declared| &declared.config_from).iter();
@@ -149,6 +152,13 @@ fn manifest(app: &App, definition: Value, secret: Option<&Value>, name: &str, cl
     sources.extend(own.filter(|own| !sources.contains(own)));
     if !sources.is_empty() {
         spec["configFrom"] = json!(sources);
+    }
+    match declared.map_or(has_tcp_port.then(AppService::default), |declared| {
+        declared.service
+    }) {
+        Some(service) if service == AppService::default() => spec["service"] = json!({}),
+        Some(service) => spec["service"] = json!(service),
+        None => {}
     }
     if let Some(declared) = declared {
         if declared.deletion_policy != DeletionPolicy::default() {

@@ -1,16 +1,20 @@
 //! What the operator and the sidecars share.
 //!
+//! - [`app`]: the ports of an app, its Service, and how the apps proxy serves it;
 //! - [`cloud`]: the words of all parts: components, names, quorums, reasons, messages between releases;
 //! - [`election`]: who stands and who leads, in ZooKeeper;
 //! - [`http`] and [`login`]: requests to the programs of a cloud, and the passwords for those outside the cluster;
+//! - [`reach`]: which addresses outside the cluster may be connected to;
 //! - the other files: what every long-running command needs.
 
 pub mod api_server;
+pub mod app;
 pub mod cloud;
 pub mod election;
 pub mod exposition;
 pub mod http;
 pub mod login;
+pub mod reach;
 pub mod shutdown;
 pub mod telemetry;
 mod turns;

@@ -41,6 +41,7 @@ use crate::status::is_ready;
     ),
     printcolumn(name = "App", type_ = "string", json_path = ".spec.app.id"),
     printcolumn(name = "Instances", type_ = "string", json_path = ".status.summary"),
+    printcolumn(name = "Address", type_ = "string", json_path = ".status.address"),
     printcolumn(
         name = "Cloud",
         type_ = "string",
@@ -91,6 +92,44 @@ pub struct MarathonAppSpec {
     /// - `Report`: they stay, and the status reports them.
     #[serde(default)]
     pub drift: Drift,
+    /// A Service for the app, with the name of this object and the ports that `kubectl mesos convert` gives. `service: {}` is enough.
+    /// The cloud needs `spec.proxies.apps`: <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<AppService>,
+}
+
+impl MarathonApp {
+    /// The absolute id of its app, as Marathon returns it.
+    pub fn app_id(&self) -> String {
+        let id = self
+            .spec
+            .app
+            .get("id")
+            .and_then(Value::as_str)
+            .unwrap_or_default();
+        format!("/{}", id.trim_matches('/'))
+    }
+}
+
+/// The Service of an app.
+#[derive(KubeSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppService {
+    /// Where the Service leads. The operator changes that only when the new target is ready, and the Service keeps its address.
+    ///
+    /// - `Marathon`: to the app's tasks.
+    /// - `Deployment`: to the Deployment with the Service's name. The Service then outlives this object.
+    #[serde(default)]
+    pub target: ServiceTarget,
+}
+
+/// Where the Service of an app leads.
+#[derive(JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ServiceTarget {
+    /// To the app's tasks.
+    #[default]
+    Marathon,
+    /// To the Deployment with the Service's name.
+    Deployment,
 }
 
 /// A MesosCloud in the same namespace.
@@ -127,7 +166,7 @@ pub struct MarathonAppStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Conditions of the app: `Ready`, `Reconciling` and `Stalled`. Reasons and remedies:
+    /// Conditions of the app: `Ready`, `Reconciling`, `Stalled` and `AddressReady`. Reasons and remedies:
     /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md>
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
@@ -150,6 +189,9 @@ pub struct MarathonAppStatus {
     /// Ready and desired instances, such as `2/3`.
     #[serde(default)]
     pub summary: String,
+    /// Where pods reach the app's first port, as `host:port`: at its Service, or else at its service port of the apps proxy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
     /// Addresses of the app's first ten tasks, as `host:port`. `kubectl mesos apps` shows all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses: Vec<String>,

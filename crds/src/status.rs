@@ -145,7 +145,7 @@ pub struct Members {
 pub struct Endpoint {
     /// Name of the member, which is also the name of its Service or pod.
     pub name: String,
-    /// Component: `zookeeper`, `master`, `marathon`, `slave`, `mesos-proxy`, `marathon-proxy` or `zk-proxy`.
+    /// Component: `zookeeper`, `master`, `marathon`, `slave`, `mesos-proxy`, `marathon-proxy`, `zk-proxy` or `apps-proxy`.
     pub component: String,
     /// IP address.
     pub address: String,

@@ -22,6 +22,7 @@ pub mod node;
 pub mod objects;
 pub mod operator;
 pub mod pod;
+pub mod requests;
 pub mod wait;
 pub mod writer;
 

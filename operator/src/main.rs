@@ -39,7 +39,7 @@ async fn execute(command: Command) -> Result<(), Box<dyn std::error::Error>> {
     match command {
         Command::Run(options) => Box::pin(run::run(options)).await.map_err(Into::into),
         Command::Crd => print(serde_yaml_ng::to_string(&definition()).map_err(Into::into)),
-        Command::ProxyAgent(options) => proxy_agent::run(options).await,
+        Command::ProxyAgent(options) => Box::pin(proxy_agent::run(options)).await,
         Command::Guard(command) => guard::run(command).await.map_err(Into::into),
         Command::Preflight(command) => preflight::run(command).await.map_err(Into::into),
         Command::Render(options) => print(render::render(&options).map_err(Into::into)),

@@ -290,7 +290,7 @@ pub fn title(object: &DynamicObject) -> String {
 }
 
 /// The absolute id in the field `id` of an app.
-pub fn app_id(id: Option<&Value>) -> String {
+fn app_id(id: Option<&Value>) -> String {
     format!(
         "/{}",
         id.and_then(Value::as_str).unwrap_or_default().trim_matches('/')

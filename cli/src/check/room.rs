@@ -36,7 +36,7 @@ fn members(spec: &MesosCloudSpec) -> Vec<Pods<'_>> {
         settings,
     };
     let (proxies, masters) = (&spec.proxies, &spec.masters);
-    let count = PROXIES * proxies.replicas;
+    let count = (PROXIES + i32::from(proxies.apps.is_some())) * proxies.replicas;
     let mut all = vec![pods("proxies", count, &proxies.resources, &proxies.pod, true)];
     if spec.external.is_none() {
         let (zookeeper, marathon) = (&spec.zookeeper, &spec.marathon);

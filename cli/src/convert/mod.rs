@@ -169,10 +169,13 @@ impl Convert {
 fn read(app: &App) -> Workload {
     let definition = definition(app);
     if is_pod(&definition) {
-        pod::read(&definition)
-    } else {
-        Workload::from_app(definition)
+        return pod::read(&definition);
     }
+    let mut workload = Workload::from_app(definition);
+    if let Some(declared) = &app.declared {
+        workload.keep_service_of(declared);
+    }
+    workload
 }
 
 /// Remarks on addresses of the old estate in variables that come from Secrets and ConfigMaps, where they stay as they are. `own` has the

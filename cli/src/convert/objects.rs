@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use mesoscloud_common::app::service::service_ports;
 use serde_json::{Value, json};
 
 use super::constraints::set_constraints;
 use super::container::container;
 use super::credentials::{Credentials, set_pull_secrets};
 use super::ingress::ingress;
-use super::ports::{Port, distinct};
+use super::ports::Port;
 use super::remarks::{annotations, on_fields, on_network};
 use super::volumes::Volumes;
 use super::workload::Workload;
@@ -94,7 +95,14 @@ pub fn convert(workload: &Workload, name: &str) -> Result<Converted, String> {
     }
     let mut objects = vec![object];
     objects.extend(volumes.claims);
-    objects.extend(service(&workload.ports, name, &labels));
+    if workload.has_service {
+        remarks.push(format!(
+            "its MarathonApp has the Service {name}: apply this file in the same namespace, and then set spec.service.target of the \
+             MarathonApp to Deployment"
+        ));
+    } else {
+        objects.extend(service(&workload.ports, name, &labels));
+    }
     objects.extend(ingress(app, &workload.ports, name, &labels, &mut remarks));
     if instances > 1 {
         objects.push(json!({
@@ -108,12 +116,8 @@ pub fn convert(workload: &Workload, name: &str) -> Result<Converted, String> {
 }
 
 fn service(ports: &[Port], name: &str, labels: &Value) -> Option<Value> {
-    let ports = distinct(ports, |port| port.service).map(|(index, port, protocol)| {
-        let is_second = port.protocols.first() != Some(&protocol);
-        let end = if is_second { format!("-{}", protocol.to_lowercase()) } else { String::new() };
-        json!({
-            "name": format!("port{index}{end}"), "port": port.service, "targetPort": port.container, "protocol": protocol,
-        })
+    let ports = service_ports(ports).into_iter().map(|port| {
+        json!({"name": port.name, "port": port.port, "targetPort": port.container, "protocol": port.protocol})
     });
     let ports: Vec<_> = ports.collect();
     let service = json!({

@@ -58,6 +58,7 @@ pub fn read(pod: &Value) -> Workload {
         app,
         ports,
         lost: take(&mut pod.clone(), LOST).into_keys().collect(),
+        has_service: false,
     }
 }
 

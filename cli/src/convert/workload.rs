@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use k8s_openapi::api::core::v1::EnvFromSource;
+use mesoscloud_common::app::ports::PortFields;
+use mesoscloud_crds::MarathonApp;
+use mesoscloud_crds::app::ServiceTarget;
 use serde_json::Value;
 
 use super::ports::{Port, ports, variables};
@@ -20,6 +23,8 @@ pub struct Workload {
     pub ports: Vec<Port>,
     /// Fields without an equivalent.
     pub lost: Vec<String>,
+    /// Whether a Service of its name leads to Marathon. Applying another would take its clients away before a pod is ready.
+    pub has_service: bool,
 }
 
 /// One of its containers.
@@ -54,6 +59,24 @@ impl Workload {
             containers: vec![container],
             ports,
             lost,
+            has_service: false,
+        }
+    }
+
+    /// Gives an app the ports of its MarathonApp's Service, which do not depend on the numbers that Marathon has chosen.
+    pub fn keep_service_of(&mut self, declared: &MarathonApp) {
+        let Some(service) = declared.spec.service else {
+            return;
+        };
+        let mut conditions = declared.status.iter().flat_map(|status| &status.conditions);
+        if conditions.any(|condition| condition.reason == "NoAppsProxy") {
+            return;
+        }
+        self.ports = PortFields::of(&declared.spec.app).ports();
+        self.has_service = service.target == ServiceTarget::Marathon && !self.ports.is_empty();
+        for container in &mut self.containers {
+            container.ports = 0..self.ports.len();
+            container.variables = variables(&self.ports);
         }
     }
 }

@@ -23,7 +23,8 @@ pub fn screen(state: &State) -> String {
     let components = table(&rows);
     let mut rows = vec![["APP", "READY", "REASON", "ADDRESSES"].map(str::to_owned)];
     rows.extend(state.apps.iter().map(|app| {
-        let cells = [&app.name, &app.summary, &app.reason, &app.addresses.join(" ")];
+        let addresses = app.address.clone().unwrap_or_else(|| app.addresses.join(" "));
+        let cells = [&app.name, &app.summary, &app.reason, &addresses];
         cells.map(String::clone)
     }));
     let apps = if state.apps.is_empty() {

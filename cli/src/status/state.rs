@@ -17,7 +17,8 @@ Fields of `-o json`; with --all-namespaces, a list of clouds has them:
   ready, reason    whether it is ready, true or false, and why
   components       each has its name, the numbers of its ready and desired members (null if not known), and its leader (null if nobody
                    leads) with name, address, and since, when the operator first saw it lead
-  apps             the cloud's MarathonApps: name, ready, reason, summary (how many of the wanted instances serve) and addresses
+  apps             the cloud's MarathonApps: name, ready, reason, summary (how many of the wanted instances serve), address (where pods
+                   reach it, or null) and addresses (those of its tasks)
   problems         each has its type, reason and message, and the name of the app that it concerns, or null";
 
 /// A cloud, as programs get it.
@@ -46,6 +47,7 @@ pub struct App {
     pub ready: bool,
     pub reason: String,
     pub summary: String,
+    pub address: Option<String>,
     pub addresses: Vec<String>,
 }
 
@@ -85,6 +87,7 @@ impl State {
                 ready: status.is_ready(),
                 reason: reason(&status.conditions),
                 summary: status.summary,
+                address: status.address,
                 addresses: status.addresses,
             }
         });

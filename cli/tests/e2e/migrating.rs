@@ -1,5 +1,5 @@
 //! Types the commands of docs/migrating.md word for word: an estate outside of the cluster gets proxies, and its app moves to the sample
-//! cloud, back, and there again. Its clients notice nothing.
+//! cloud, back, and there again; then it becomes a Deployment, and an app again. Its clients notice nothing.
 
 use std::fs::{read_to_string, write};
 use std::path::Path;
@@ -12,6 +12,7 @@ use mesoscloud_e2e::docker::{subnet, wait_until_task_is_stopped};
 use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
 use mesoscloud_e2e::node::load_image;
+use mesoscloud_e2e::requests::Requests;
 use mesoscloud_e2e::wait::{eventually, wait_for_object};
 use mesoscloud_e2e::{Cluster, Context as _, Result, SAMPLE_NAMESPACE, estate, operator, test};
 use serde_json::json;
@@ -61,40 +62,44 @@ fn an_estate_moves_in_as_the_manual_says() -> Result {
 
         reader.types("## 3.").await?;
         let printed = reader.types("## 4.").await?;
-        let addresses: Vec<String> = serde_json::from_str(printed.lines().last().unwrap_or_default())?;
-        clients.lead_to(addresses[0].clone()).await;
+        let address = printed.lines().last().unwrap_or_default();
+        assert!(address.starts_with("shop-web.mesoscloud:"), "{printed}");
+        // These clients are outside of the cluster, where no Service is reached.
+        let moved = SAMPLE_MARATHON.wait_for_healthy_task(ID, None).await?.address();
+        clients.lead_to(moved.clone()).await;
         reader.types("no longer receive requests").await?;
         wait_until_task_is_stopped(&first.id).await?;
 
         reader.types("To roll back later").await?;
         let second = outside.wait_for_healthy_task(ID, Some(&first.id)).await?;
         clients.lead_to(second.address()).await;
-        clients.lead_to(addresses[0].clone()).await;
+        clients.lead_to(moved.clone()).await;
         reader.types("no longer receive requests").await?;
         wait_until_task_is_stopped(&second.id).await?;
 
         reader.types("## 5.").await?;
         let task = SAMPLE_MARATHON.wait_for_healthy_task(ID, None).await?;
-        assert_eq!(task.address(), addresses[0]);
+        assert_eq!(task.address(), moved);
         assert_eq!(clients.end().await?, [""; 0]);
 
         load_image("mesoscloud/testapp:1").await?;
+        let requests = Requests::start(fixture, NAME).await?;
         reader.types("## 6.").await?;
-        reader.types("stop the app in Marathon").await?;
+        reader.types("hand the Service over").await?;
         wait_until_task_is_stopped(&task.id).await?;
+        requests.assert_none_failed("the move to a Deployment").await?;
         reader.types("To go back:").await?;
-        SAMPLE_MARATHON.wait_for_healthy_task(ID, Some(&task.id)).await?;
+        requests.assert_none_failed("the way back").await?;
         Ok(())
     })
 }
 
 /// Removes what the page creates, as far as it still exists, and has the operator connect to no estate again.
 async fn remove(cluster: Cluster) -> Result {
-    tokio::try_join!(
-        cluster.delete_namespace(NAMESPACE),
-        cluster.delete_namespace("shop")
-    )?;
-    let names = format!("marathonapp/{NAME} secret/{NAME}-env role/{NAME}-env rolebinding/{NAME}-env");
+    cluster.delete_namespace(NAMESPACE).await?;
+    let names = format!(
+        "marathonapp/{NAME} deployment/{NAME} service/{NAME} secret/{NAME}-env role/{NAME}-env rolebinding/{NAME}-env"
+    );
     let objects = format!("delete --ignore-not-found -n {SAMPLE_NAMESPACE} {names}");
     let done = kubectl(&objects.split(' ').collect::<Vec<_>>(), "").await?;
     assert!(done.status.success(), "{done:?}");

@@ -170,7 +170,9 @@ fn in_patch(words: &[String]) -> Vec<String> {
         return Vec::new();
     }
     let is_named = |kind: &&Kind| {
-        let mut resources = words.iter().map(|word| word.split('/').next().unwrap());
+        // The sample's namespace has the name of a kind.
+        let arguments = words.windows(2).filter(|pair| pair[0] != "-n");
+        let mut resources = arguments.map(|pair| pair[1].split('/').next().unwrap());
         resources.any(|resource| kind.names.iter().any(|name| name == resource))
     };
     let Some(kind) = KINDS.iter().find(is_named) else {

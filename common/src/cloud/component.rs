@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use mesoscloud_crds::spec::Proxies;
+
 /// A component of a cloud. All its pods run the same program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Component {
@@ -19,22 +21,35 @@ pub enum Component {
     MarathonProxy,
     /// HAProxy in front of ZooKeeper.
     ZkProxy,
+    /// HAProxy in front of the apps, if the spec has `proxies.apps`.
+    AppsProxy,
 }
 
 impl Component {
     /// All components, in the order in which changes are rolled out.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::ZooKeeper,
         Self::Master,
         Self::Marathon,
         Self::MesosProxy,
         Self::MarathonProxy,
         Self::ZkProxy,
+        Self::AppsProxy,
         Self::Slave,
     ];
 
     /// The proxies, which are all that a cloud has in front of an external estate.
-    pub const PROXIES: [Self; 3] = [Self::MesosProxy, Self::MarathonProxy, Self::ZkProxy];
+    pub const PROXIES: [Self; 4] = [
+        Self::MesosProxy,
+        Self::MarathonProxy,
+        Self::ZkProxy,
+        Self::AppsProxy,
+    ];
+
+    /// Whether a cloud with these proxies has this component.
+    pub fn is_enabled(self, proxies: &Proxies) -> bool {
+        self != Self::AppsProxy || proxies.apps.is_some()
+    }
 
     /// Whether its pods belong to a StatefulSet, and so have stable names.
     pub fn has_members(self) -> bool {
@@ -51,6 +66,7 @@ impl Component {
             Self::MesosProxy => "mesos-proxy",
             Self::MarathonProxy => "marathon-proxy",
             Self::ZkProxy => "zk-proxy",
+            Self::AppsProxy => "apps-proxy",
         }
     }
 
@@ -70,19 +86,19 @@ impl Component {
     /// Name of the container that runs the program.
     pub fn container(self) -> &'static str {
         match self {
-            Self::MesosProxy | Self::MarathonProxy | Self::ZkProxy => "haproxy",
+            Self::MesosProxy | Self::MarathonProxy | Self::ZkProxy | Self::AppsProxy => "haproxy",
             other => other.label(),
         }
     }
 
-    /// Type of its condition. The three proxies share one.
+    /// Type of its condition. The proxies share one.
     pub fn condition(self) -> &'static str {
         match self {
             Self::ZooKeeper => "ZooKeeperReady",
             Self::Master => "MastersReady",
             Self::Marathon => "MarathonReady",
             Self::Slave => "SlavesReady",
-            Self::MesosProxy | Self::MarathonProxy | Self::ZkProxy => "ProxiesReady",
+            Self::MesosProxy | Self::MarathonProxy | Self::ZkProxy | Self::AppsProxy => "ProxiesReady",
         }
     }
 }

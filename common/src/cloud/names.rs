@@ -15,6 +15,8 @@ pub const DATA_VOLUME: &str = "data";
 
 /// Value of `app.kubernetes.io/managed-by` on all objects of a cloud, and the operator's field manager.
 pub const MANAGER: &str = "mesoscloud-operator";
+/// Label with the name of the program that an object belongs to.
+pub const NAME_LABEL: &str = "app.kubernetes.io/name";
 /// Label with the name of an object's cloud.
 pub const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 /// Label with the component of an object.
@@ -59,6 +61,10 @@ pub const MARATHON_PORT: i32 = 8080;
 pub const MARATHON_LIBPROCESS_PORT: i32 = 9090;
 /// Port of the guard beside a master or Marathon: health, metrics, and the answers of replicas.
 pub const GUARD_PORT: i32 = 9103;
+/// Port of the health endpoints and metrics of the agent beside each HAProxy.
+pub const PROXY_AGENT_PORT: i32 = 9102;
+/// Port on which the apps proxy routes by host.
+pub const APPS_HTTP_PORT: i32 = 9104;
 
 /// Path on which the guard beside a ZooKeeper member reports whether the member is alive.
 pub const MEMBER_LIVES_PATH: &str = "/member/livez";
@@ -106,13 +112,19 @@ impl CloudId {
 
     /// Labels of a component's objects. They must never change, because selectors and volume claims contain them.
     pub fn labels(&self, component: Component) -> BTreeMap<String, String> {
-        self.labels_of(component.label())
+        let mut labels = self.labels_of(component.label());
+        if component == Component::AppsProxy {
+            // The Services of apps select it by this label alone, as they select a Deployment of `kubectl mesos convert`. So applying the
+            // one selector replaces the other, however a tool merges objects.
+            labels.insert(NAME_LABEL.to_owned(), self.object(component));
+        }
+        labels
     }
 
     /// The same for any value of the component's label.
     pub fn labels_of(&self, component: &str) -> BTreeMap<String, String> {
         [
-            ("app.kubernetes.io/name", "mesoscloud"),
+            (NAME_LABEL, "mesoscloud"),
             (INSTANCE_LABEL, &self.name),
             (COMPONENT_LABEL, component),
             ("app.kubernetes.io/managed-by", MANAGER),

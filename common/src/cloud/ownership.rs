@@ -23,6 +23,7 @@ pub fn cloud_of<K: Resource<DynamicType = ()>>(object: &K) -> Option<&str> {
     let is_owned = owners.is_empty()
         || K::kind(&()) == "PersistentVolumeClaim"
         || owners.iter().any(|owner| owns(owner, cloud, component))
+        || K::kind(&()) == "Service" && owners.iter().any(|owner| owner.kind == "MarathonApp")
         // People can create a Job of any name from the CronJob.
         || is_of_backup(object) && owners.iter().any(|owner| owner.kind == "Job");
     let name = object.name_any();

@@ -9,6 +9,18 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+/// How a Service is reached.
+#[derive(JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ServiceType {
+    /// From inside the cluster.
+    #[default]
+    ClusterIP,
+    /// Also at a port of every node.
+    NodePort,
+    /// Also through the provider's load balancer.
+    LoadBalancer,
+}
+
 /// Variables that identify a program and its cloud. With other values, programs would lose data or could not be reached.
 pub const DERIVED_VARIABLES: [&str; 15] = [
     "LIBPROCESS_IP",

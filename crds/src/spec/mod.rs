@@ -1,5 +1,6 @@
 //! The spec of a MesosCloud: one block per component.
 
+mod apps_proxy;
 mod backup;
 mod common;
 mod external;
@@ -10,12 +11,13 @@ mod slaves;
 mod updates;
 mod zookeeper;
 
+pub use apps_proxy::{AppsProxy, AppsService};
 pub use backup::{Backup, S3};
-pub use common::{DERIVED_VARIABLES, ImagePullPolicy, PodSettings, Reclaim, Storage};
+pub use common::{DERIVED_VARIABLES, ImagePullPolicy, PodSettings, Reclaim, ServiceType, Storage};
 pub use external::{External, Scheme};
 pub use marathon::{Implementation, Marathon};
 pub use masters::Masters;
-pub use proxies::{Proxies, ProxyNodePorts, ProxyPorts, ProxyService, ServiceType};
+pub use proxies::{Proxies, ProxyNodePorts, ProxyPorts, ProxyService};
 pub use slaves::{
     Containerizer, DockerClient, Engine, HostMount, MAX_TASK_PORTS, PodEngine, PortRange, Slaves,
 };
@@ -113,7 +115,7 @@ pub struct MesosCloudSpec {
     /// The Mesos slaves (agents), which run the tasks.
     #[serde(default)]
     pub slaves: Slaves,
-    /// HAProxy in front of Mesos, Marathon and ZooKeeper.
+    /// HAProxy in front of Mesos, Marathon, ZooKeeper and the apps.
     #[serde(default)]
     pub proxies: Proxies,
     /// When the pods of a running cloud are recreated after an upgrade of the operator. Slaves are never recreated automatically,

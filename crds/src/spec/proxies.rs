@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::{LocalObjectReference, ResourceRequirements};
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use kube::KubeSchema;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::common::{PodSettings, checked_quantities, resources};
+use super::apps_proxy::AppsProxy;
+use super::common::{PodSettings, ServiceType, checked_quantities, resources};
 
-/// The three HAProxy Deployments: in front of Mesos (always the leader), Marathon and ZooKeeper.
+/// The HAProxy Deployments: in front of Mesos (always the leader), Marathon, ZooKeeper and, if you ask for it, the apps.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Proxies {
@@ -28,11 +28,11 @@ pub struct Proxies {
     #[schemars(transform = checked_quantities)]
     pub resources: ResourceRequirements,
     /// Milliseconds for which a request waits for a new leader before it gets a 503. Only GET, HEAD and OPTIONS requests wait. With
-    /// 0, none does.
+    /// 0, none does. The clients of an app that has no task wait about as long.
     #[serde(default = "hold_timeout")]
     #[schemars(range(min = 0, max = 30000))]
     pub hold_timeout: i32,
-    /// The Services in front of the proxies.
+    /// The Services in front of the proxies of Mesos, Marathon and ZooKeeper.
     #[serde(default)]
     pub service: ProxyService,
     /// Clients that can connect to the proxies, and to tasks with `slaves.engine: Pod`, as in a NetworkPolicy. If left out, these
@@ -56,6 +56,10 @@ pub struct Proxies {
     #[x_kube(validation = Rule::new("has(self.name) && self.name != ''")
         .message("proxies.certificate.name must name a Secret"))]
     pub certificate: Option<LocalObjectReference>,
+    /// The proxy in front of the apps, which gives each an address. `apps: {}` enables it, and restarts nothing:
+    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub apps: Option<Box<AppsProxy>>,
     /// How the pods are run.
     #[serde(flatten)]
     pub pod: PodSettings,
@@ -72,6 +76,7 @@ impl Default for Proxies {
             from: Vec::new(),
             users: None,
             certificate: None,
+            apps: None,
             pod: PodSettings::default(),
         }
     }
@@ -157,18 +162,6 @@ pub struct ProxyNodePorts {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub zookeeper: Option<i32>,
-}
-
-/// How a Service is reached.
-#[derive(JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ServiceType {
-    /// From inside the cluster.
-    #[default]
-    ClusterIP,
-    /// Also at a port of every node.
-    NodePort,
-    /// Also through the provider's load balancer.
-    LoadBalancer,
 }
 
 fn replicas() -> i32 {

@@ -57,6 +57,9 @@ pub struct Slaves {
     /// Docker client for slaves whose image has none that their Docker accepts.
     #[serde(default)]
     pub docker_client: DockerClient,
+    /// Whether the containers of tasks resolve names as a pod in the cloud's namespace does, so that they find Services.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cluster_dns: bool,
     /// CPU and memory of each slave's pod. With `engine: Pod`, Docker and all tasks share them.
     #[serde(default = "default_resources")]
     #[schemars(transform = checked_quantities)]
@@ -127,6 +130,7 @@ impl Default for Slaves {
             per_node: per_node(),
             image: image(),
             docker_client: DockerClient::default(),
+            cluster_dns: false,
             resources: default_resources(),
             hostname: None,
             base_port: None,

@@ -38,6 +38,7 @@ fn the_right_program_answers_at_every_endpoint() -> Result {
             ("mesos-proxy", 1),
             ("marathon-proxy", 1),
             ("zk-proxy", 1),
+            ("apps-proxy", 1),
         ]);
         assert_eq!(counts, expected);
 
@@ -78,7 +79,7 @@ fn prometheus_finds_metrics_in_every_pod() -> Result {
                 }
             }
         }
-        let expected = [("agent", 3), ("guard", 8), ("metrics", 3)];
+        let expected = [("agent", 4), ("guard", 8), ("metrics", 4)];
         assert_eq!(
             counts,
             expected.map(|(name, count)| (name.to_owned(), count)).into()
@@ -161,6 +162,10 @@ async fn check_endpoint(endpoint: &Endpoint, leaders: &Leaders) -> Result {
             assert_eq!(zookeeper_mode(&answer), Some(mode), "{}", endpoint.name);
         }
         "zk-proxy" => assert_contains_all(&node::netcat(address, *port, "srvr").await?, &["Mode: "]),
+        "apps-proxy" => assert_contains_all(
+            &node::run(&["curl", "-sS", &url("/")], "").await?,
+            &["No app has this host"],
+        ),
         "master" => {
             assert_contains_all(&node::curl(&url("/")).await?, &["<title>Mesos"]);
             // A standby redirects requests for its state to the leader.

@@ -1,6 +1,7 @@
 //! End-to-end tests of the operator on a kind cluster, a module for each subject: what only real programs on a real
 //! node show. The tests in `soak` take minutes, so `make test` leaves them out and `make soak` runs them.
 
+mod address;
 mod apps;
 mod emergencies;
 mod endpoints;
@@ -10,9 +11,7 @@ mod marathon_app;
 mod network;
 mod pod_engine;
 mod rollout;
-mod slaves;
 mod soak;
-mod two_clouds;
 mod versions;
 
 /// Panics unless the message contains all of these words.

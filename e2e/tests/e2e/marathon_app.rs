@@ -87,7 +87,14 @@ fn an_app_has_the_variables_of_a_secret() -> Result {
         apps.create(&PostParams::default(), &serde_json::from_value(app)?)
             .await?;
         let status = wait_for(&apps, NAME, "Stalled", "NoConfig", 0).await?;
-        assert_contains_all(&status.conditions[0].message, &["Secret e2e-config", "forbidden"]);
+        let stalled = status
+            .conditions
+            .iter()
+            .find(|condition| condition.type_ == "Stalled");
+        assert_contains_all(
+            &stalled.expect("it was awaited").message,
+            &["Secret e2e-config", "forbidden"],
+        );
 
         // The commands in docs/apps.md.
         kubectl("create role e2e-config --verb=list,watch --resource=secrets --resource-name=e2e-config")

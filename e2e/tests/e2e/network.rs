@@ -53,10 +53,15 @@ fn only_allowed_pods_reach_a_cloud() -> Result {
         wait_until_reaches("a stranger", &stranger, &ports, proxies).await?;
         wait_until_reaches("a framework", &framework, &ports, masters).await?;
 
-        fixture.defer_patch(&cloud, json!({"proxies": {"from": null}}));
+        fixture.defer_patch(&cloud, json!({"proxies": {"from": null, "apps": {"from": null}}}));
         let pods = cloud.pod_identities().await?;
         cloud
             .patch_spec(&json!({"proxies": {"from": [{"podSelector": {}}]}}))
+            .await?;
+        let apps = |component: &str, port| component == "apps-proxy" && [80, 9104].contains(&port);
+        wait_until_reaches("a client of the apps", &stranger, &ports, apps).await?;
+        cloud
+            .patch_spec(&json!({"proxies": {"apps": {"from": [{"podSelector": {}}]}}}))
             .await?;
         wait_until_reaches("a stranger that is not allowed", &stranger, &ports, none).await?;
         wait_until_reaches("a neighbour", &neighbour, &ports, proxies).await?;

@@ -29,9 +29,9 @@ fn apps_run_in_the_slaves_pods_and_end_with_them() -> Result {
         // First the namespace does not let slaves in.
         let namespace = fixture.create_namespace_enforcing("baseline").await?;
         let cloud = Cloud::new(&fixture.cluster, &namespace, "podded");
-        cloud
-            .create(&small_spec(settings_with_pod_engine().await?))
-            .await?;
+        let mut settings = settings_with_pod_engine().await?;
+        (settings["slaves"]["clusterDns"], settings["proxies"]["apps"]) = (json!(true), json!({}));
+        cloud.create(&small_spec(settings)).await?;
         let refused = cloud
             .wait_for_condition("Stalled", "True", "PodsForbidden")
             .await?;
@@ -48,6 +48,15 @@ fn apps_run_in_the_slaves_pods_and_end_with_them() -> Result {
         let page = node::curl(&format!("http://{}/", old.address())).await?;
         assert!(!page.is_empty());
         assert_eq!(engine_containers(&pod).await?.len(), 1);
+        // A task reaches an app, here its own, by the name of a Service.
+        let container = engine_containers(&pod).await?.remove(0);
+        let url = format!("http://podded-apps.{namespace}:10000/");
+        eventually("the task reaches its service port", async || {
+            let response = engine_client(&pod, &["exec", &container, "wget", "-qO-", "-T5", &url]).await;
+            Ok(response.map_err(|error| error.to_string()))
+        })
+        .await
+        .map(|response| assert_eq!(response, page))?;
         // The limits of the pod also apply to its tasks.
         let engine = node::container_id(&pod, "docker")?;
         let cgroup = node::run(&["sh", "-c", FIND_APP_IN_CGROUP, &engine], "").await?;
@@ -127,15 +136,20 @@ pub async fn only_slave(cloud: &Cloud) -> Result<Pod> {
 
 /// Names of the containers that run on the engine in a slave's pod.
 async fn engine_containers(pod: &Pod) -> Result<Vec<String>> {
-    let engine = node::container_id(pod, "docker")?;
-    let list = [
+    let output = engine_client(pod, &["ps", "--format", "{{.Names}}"]).await?;
+    Ok(output.lines().map(str::to_owned).collect())
+}
+
+/// Runs the Docker client for that engine.
+async fn engine_client(pod: &Pod, arguments: &[&str]) -> Result<String> {
+    let client = [
         "/run/mesoscloud/docker-client",
         "-H",
         "unix:///run/docker-engine/docker.sock",
-        "ps",
-        "--format",
-        "{{.Names}}",
     ];
-    let output = node::exec_in_container(&engine, &list).await?;
-    Ok(output.lines().map(str::to_owned).collect())
+    node::exec_in_container(
+        &node::container_id(pod, "docker")?,
+        &[&client, arguments].concat(),
+    )
+    .await
 }

@@ -12,8 +12,7 @@ use mesoscloud_crds::MesosCloud;
 use super::error::Error;
 use super::marathon::{Error as MarathonError, Marathon};
 use super::plan::{
-    Decision, Observed, Outcome, Plan, Refusal, app_id, circumstances, note_accepted, note_unchanged,
-    sent_definition,
+    Decision, Observed, Outcome, Plan, Refusal, circumstances, note_accepted, note_unchanged, sent_definition,
 };
 use super::reason;
 use super::record::Record;
@@ -54,7 +53,7 @@ pub async fn execute(
     }
     let mut first_success = None;
     for app in &observed.declared {
-        let id = app_id(app);
+        let id = app.app_id();
         let running = observed.running.get(&id);
         let (outcome, running) = match &plan.decisions[&app.name_any()] {
             Decision::Keep(outcome) => (outcome.clone(), running),

@@ -5,6 +5,7 @@
 //!
 //! After this file, read them in this order. Each uses only those after it:
 //!
+//! - `address`: the Services of the apps;
 //! - `execute`, `report`, `status`: what a pass does in Marathon, and reports;
 //! - `plan`: what has to be done, decided without client and clock;
 //! - `sources`, `config`: variables from ConfigMaps and Secrets;
@@ -12,6 +13,7 @@
 //! - `leader`, `rivals`: which Marathon a cloud has, and which other clouds have it too;
 //! - `event_stream`, `marathon`: the client for Marathon; `running` and `refusal` read its answers, `definition` is what it is sent.
 
+mod address;
 mod config;
 mod definition;
 mod error;
@@ -33,13 +35,14 @@ mod simulation;
 mod sources;
 mod status;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::future::ready;
 use futures::stream::poll_fn;
+use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::jiff::Timestamp;
 use kube::runtime::controller::{Action, Error as ControllerError};
 use kube::runtime::reflector::{self, ObjectRef};
@@ -49,13 +52,15 @@ use mesoscloud_common::http::client_builder;
 use mesoscloud_common::{api_server, lock};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
 
+use self::address::Addresses;
 use self::error::Error;
 use self::event_stream::FollowedEvents;
 use self::execute::{execute, may_delete};
 use self::leader::leading_marathon;
-use self::plan::{Decision, Observed, Outcome, Refusal, app_id, note_orphans, plan};
+use self::plan::{Decision, Observed, Outcome, Refusal, note_orphans, plan};
 use self::record::{Record, Records};
 use self::report::Reporter;
 use self::rivals::rivals;
@@ -88,6 +93,7 @@ struct Context {
     estates: Arc<Estates>,
     clouds: reflector::Store<WrittenCloud>,
     apps: Store<MarathonApp>,
+    services: Store<Service>,
     records: Records,
     reporter: Reporter,
     metrics: Arc<Metrics>,
@@ -103,6 +109,10 @@ struct State {
     /// Marathon's refusals, by the app's id, so that these apps are not sent again on every event.
     refusals: BTreeMap<String, Refusal>,
     sources: Sources,
+    /// Hashes of the warnings about the routes of apps without a MarathonApp, so that each is published once.
+    warned: BTreeSet<String>,
+    /// Starts another pass while an address waits for something that no watch reports.
+    timer: JoinSet<()>,
 }
 
 /// Reconciles the apps of all clouds, or of the clouds in one namespace, until `shutdown` completes.
@@ -115,13 +125,24 @@ pub async fn run(
     shutdown: impl Future<Output = ()> + Send + Sync + 'static,
 ) {
     let client = in_pages(client);
-    let (clouds, all_apps): (Api<WrittenCloud>, _) = match namespace {
+    let (clouds, all_apps, all_services): (Api<WrittenCloud>, _, _) = match namespace {
         Some(namespace) => (
             Api::namespaced(client.clone(), namespace),
             Api::namespaced(client.clone(), namespace),
+            Api::namespaced(client.clone(), namespace),
         ),
-        None => (Api::all(client.clone()), Api::all(client.clone())),
+        None => (
+            Api::all(client.clone()),
+            Api::all(client.clone()),
+            Api::all(client.clone()),
+        ),
     };
+    let services = Store::new(|_: &mut Service| {}, ROOM);
+    let changed_services = fill(
+        &services,
+        all_services,
+        api_server::watch().labels(address::SELECTOR),
+    );
     // `kubectl apply` stores each object a second time in an annotation.
     let apps = Store::new(|app: &mut MarathonApp| app.metadata.annotations = None, ROOM);
     let changed = fill(&apps, all_apps, api_server::watch());
@@ -147,11 +168,13 @@ pub async fn run(
             .build()
             .expect("a client without certificates cannot fail"),
         apps,
+        services,
         states: Mutex::default(),
         requeue,
     });
     controller
         .reconcile_on(changed)
+        .reconcile_on(changed_services)
         .reconcile_on(requeued)
         .graceful_shutdown_on(shutdown)
         .run(reconcile, retry, context.clone())
@@ -170,6 +193,12 @@ pub async fn run(
 async fn reconcile(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Error> {
     // The store exists as long as `ctx`.
     let _ = ctx.apps.is_listed.subscribe().wait_for(|listed| *listed).await;
+    let _ = ctx
+        .services
+        .is_listed
+        .subscribe()
+        .wait_for(|listed| *listed)
+        .await;
     let pass = timeout(LONGEST_PASS, pass(cloud, ctx)).await;
     pass.unwrap_or(Err(Error::TooLong(LONGEST_PASS)))
 }
@@ -187,14 +216,18 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
     let Fitting {
         objects: declared,
         others,
-        ..
+        missing,
     } = ctx.apps.fitting(&object);
     ctx.metrics.observe_apps(&object, declared.iter().chain(&others));
     if let Err(error) = ctx.reporter.report_all(&others, too_large()).await {
         tracing::warn!(cloud = %object, %error, "the status of a MarathonApp cannot be written");
     }
     drop(others);
-    if declared.is_empty() && record.is_empty() {
+    ctx.services.complete(&ctx.client, &object).await?;
+    let services = ctx.services.fitting(&object).objects;
+    let has_no_apps = declared.is_empty() && record.is_empty();
+    let has_proxy = cloud.spec.proxies.apps.is_some();
+    if has_no_apps && !has_proxy && services.is_empty() {
         lock(&ctx.states).remove(&object);
         return Ok(at_rest());
     }
@@ -216,6 +249,29 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
             .await?;
         return Ok(at_rest());
     }
+    let addresses = Addresses {
+        cloud,
+        reporter: &ctx.reporter,
+        services,
+    };
+    let is_waiting = addresses.reconcile(&declared, &missing, &mut state.warned).await;
+    drop((addresses, missing));
+    state.timer = JoinSet::new();
+    // Trouble with an address must not keep apps from Marathon.
+    let is_waiting = is_waiting.inspect_err(
+        |error| tracing::warn!(cloud = %object, %error, "the apps' Services are not as declared yet"),
+    );
+    if is_waiting.unwrap_or(true) {
+        let on_change = on_change.clone();
+        state.timer.spawn(async move {
+            sleep(RETRY_INTERVAL).await;
+            on_change();
+        });
+    }
+    if has_no_apps && !has_proxy {
+        state.events = None;
+        return Ok(at_rest());
+    }
     let Some(marathon) = leading_marathon(&ctx.client, &ctx.http, &ctx.estates, cloud).await? else {
         let message = "no Marathon leads yet";
         ctx.reporter
@@ -226,7 +282,10 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
     if state.events.as_ref().map(|events| events.of) != Some(marathon.identity()) {
         state.events = Some(FollowedEvents::new(marathon.clone(), on_change));
     }
-    let ids = declared.iter().map(|app| app_id(app)).collect();
+    if has_no_apps {
+        return Ok(at_rest());
+    }
+    let ids = declared.iter().map(|app| app.app_id()).collect();
     // Marathon may be slow. Meanwhile they need no memory, and may change.
     drop(declared);
     let running = marathon.apps_and_waits(&ids).await;
@@ -278,7 +337,7 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
             plan.decisions[&app.name_any()],
             Decision::Claimed(Outcome::Waiting(..))
         );
-        let running = observed.running.get(&app_id(app));
+        let running = observed.running.get(&app.app_id());
         !may_get_app && running.is_some_and(|running| running.serving() >= running.instances)
     };
     // A change of another cloud's apps starts no pass.

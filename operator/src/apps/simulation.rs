@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::config::{Config, Source};
 use super::definition::with_defaults;
-use super::plan::{Decision, Observed, Plan, app_id, note_accepted, note_unchanged, plan, sent_definition};
+use super::plan::{Decision, Observed, Plan, note_accepted, note_unchanged, plan, sent_definition};
 use super::record::Record;
 
 /// MarathonApps, each with the id of its app. Two of them have the same app.
@@ -194,7 +194,7 @@ impl World {
             let Decision::Apply { forced } = &plan.decisions[&app.name_any()] else {
                 continue;
             };
-            let id = &app_id(app);
+            let id = &app.app_id();
             match (left.next(), dies) {
                 (None, Program::Operator) => return,
                 (None, Program::Marathon) => {

@@ -4,13 +4,32 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt as _;
 use mesoscloud_crds::{MarathonApp, MarathonAppStatus};
 
-use super::plan::{Outcome, app_id};
+use super::plan::Outcome;
 use super::reason;
 use super::running::{RunningApp, Task};
 use crate::status::conditions::{Draft, READY, RECONCILING, STALLED, draft, manual_action_required, stamp};
 
 /// Most addresses in a status.
 const ADDRESSES: usize = 10;
+/// Type of the condition that says whether an app has the addresses that it asks for.
+pub const ADDRESS_READY: &str = "AddressReady";
+
+/// The part of a status that describes the app's address.
+#[derive(Debug)]
+pub struct Address {
+    pub address: Option<String>,
+    pub condition: Draft,
+}
+
+/// An app's status without the part about its address, which is written on its own.
+pub fn without_address(app: &MarathonApp) -> MarathonAppStatus {
+    let mut status = app.status.clone().unwrap_or_default();
+    status.address = None;
+    status
+        .conditions
+        .retain(|condition| condition.type_ != ADDRESS_READY);
+    status
+}
 
 /// The status after a pass. `running` is the app in Marathon before the pass; if it is unknown, its previous state stays in the status.
 pub fn status(
@@ -19,7 +38,7 @@ pub fn status(
     running: Option<&RunningApp>,
     now: &Time,
 ) -> MarathonAppStatus {
-    let before = app.status.clone().unwrap_or_default();
+    let before = without_address(app);
     let mut status = MarathonAppStatus {
         observed_generation: app.metadata.generation,
         // The UID, because a name can be too long for a label.
@@ -138,7 +157,7 @@ fn judge(
     let waits_for = running.waits_for.clone().map(clause).unwrap_or_default();
     if !is_serving {
         let why = status.last_failure.as_ref().map(|failure| {
-            let (host, message, id) = (&failure.host, &failure.message, app_id(app));
+            let (host, message, id) = (&failure.host, &failure.message, app.app_id());
             let still_runs = running.tasks.iter().any(|task| task.id == failure.task_id);
             let option = if still_runs { "" } else { " --previous" };
             format!("; the last task that failed, on {host}: {message} (kubectl mesos logs {id}{option})")

@@ -92,7 +92,7 @@ fn render_one(cloud: &MesosCloud, options: &Render, yaml: &mut String) -> Result
     if !valid.findings.is_empty() {
         let messages = valid.findings.into_iter().map(|finding| finding.message);
         let mut messages: Vec<_> = messages.collect();
-        // The three proxies have the same settings.
+        // The proxies have the same settings.
         messages.dedup();
         return Err(messages.join("; "));
     }

@@ -18,13 +18,13 @@ use tokio::time::sleep;
 
 use crate::controller::lease::Leadership;
 use crate::external::Estates;
-use crate::external::reach::Networks;
 use crate::plan::Settings;
 use crate::runtime::definitions;
 use crate::runtime::events::Publisher;
 use crate::runtime::health::{self, Liveness, Readiness};
 use crate::runtime::metrics::Metrics;
 use crate::{apps, controller};
+use mesoscloud_common::reach::Networks;
 
 /// Name of the operator's own container in the chart.
 const CONTAINER: &str = "operator";

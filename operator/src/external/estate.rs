@@ -8,7 +8,7 @@ use mesoscloud_common::election::candidate::{Candidate, LONGEST_ADDRESS};
 use mesoscloud_common::election::elected::Known;
 use mesoscloud_common::election::folders::Listing;
 
-use super::reach::{Cluster, Destination, Networks, admit};
+use mesoscloud_common::reach::{Cluster, Destination, Networks, admit};
 
 /// The last known state of an external estate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -24,10 +24,10 @@ use zookeeper_client::Error as ZooKeeperError;
 use super::check::{self, Answer};
 use super::estate::{Estate, Group, Member, candidates, login_required, without_candidates};
 use super::places::Places;
-use super::reach::{Cluster, Destination};
 use super::sessions::{Reported, Sessions};
 use super::surroundings::Surroundings;
 use crate::runtime::written::CloudRef;
+use mesoscloud_common::reach::{Cluster, Destination};
 
 /// How often names are resolved, and members are checked. Elections are followed without delay.
 const REFRESH: Duration = Duration::from_secs(20);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::reach::Destination;
+use mesoscloud_common::reach::Destination;
 
 /// How long a name keeps an address that is missing in the answers.
 const KEPT: Duration = Duration::from_secs(3600);
@@ -43,7 +43,7 @@ mod tests {
     use std::net::SocketAddr;
 
     use super::*;
-    use crate::external::reach::{Cluster, admit};
+    use mesoscloud_common::reach::{Cluster, admit};
 
     #[test]
     fn an_address_stays_until_it_is_missing_for_an_hour_or_does_not_serve() {

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use zookeeper_client::Error as ZooKeeperError;
 
-use super::reach::Destination;
+use mesoscloud_common::reach::Destination;
 
 /// The last known state of an election.
 #[derive(Clone, Default)]

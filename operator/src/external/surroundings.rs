@@ -18,7 +18,7 @@ use serde_json::json;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
-use super::reach::{Cluster, Destination, Networks, admit};
+use mesoscloud_common::reach::{Cluster, Destination, Networks, admit};
 
 /// Longest wait for a name server.
 const PATIENCE: Duration = Duration::from_secs(5);

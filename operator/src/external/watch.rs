@@ -13,9 +13,9 @@ use tokio::task::JoinSet;
 
 use super::estate::Estate;
 use super::follower::{Follower, Report};
-use super::reach::Networks;
 use super::surroundings::Surroundings;
 use crate::runtime::written::CloudRef;
+use mesoscloud_common::reach::Networks;
 
 /// The estates that are followed.
 pub struct Estates {

@@ -11,6 +11,7 @@ use mesoscloud_crds::status::Leader;
 use mesoscloud_sidecars::haproxy::{self, Access, Foreign, Kind, ProxyConfig, ProxyState, STATE_KEY, Server};
 
 use super::inputs::Inputs;
+use super::proxies::apps;
 use super::proxies::objects::{component_of, following};
 use crate::external::estate::{Estate, Group, Member};
 
@@ -26,7 +27,7 @@ pub fn config(
     let leaders = inputs.leaders;
     let (group, leader, path) = match kind {
         Kind::Mesos => (&estate.masters, &leaders.mesos, Some(&external.mesos_path)),
-        Kind::Marathon => (
+        Kind::Marathon | Kind::Apps => (
             &estate.marathons,
             &leaders.marathon,
             Some(&external.marathon_path),
@@ -61,7 +62,8 @@ pub fn config(
     let following = following(inputs, ensemble, path);
     let (access, foreign) = (Access::of(&inputs.cloud.spec.proxies), Some(foreign));
     let config = haproxy::config(kind, &servers, leader.as_deref(), following, access, foreign);
-    Some(config)
+    let reach = (estate.networks.clone(), estate.cluster.clone());
+    Some(apps::complete(inputs, config, Some(reach)))
 }
 
 /// The state that the proxy's agent last got.
@@ -124,7 +126,7 @@ mod tests {
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
     use super::*;
-    use crate::external::reach::{Cluster, admit};
+    use mesoscloud_common::reach::{Cluster, admit};
 
     #[test]
     fn candidates_become_servers_and_leave_when_the_estate_is_calm() {

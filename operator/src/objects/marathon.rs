@@ -30,9 +30,12 @@ pub fn build(inputs: &Inputs<'_>, resources: &mut Resources) {
     resources.add(&network_policy(inputs));
 }
 
-/// Admits the proxy, standbys, which forward requests to the leader, and the masters and slaves that the original's libmesos talks to.
+/// Admits its proxy, the agent of the apps proxy, standbys, which forward requests to the leader, and the masters and slaves that the original's libmesos talks to.
 fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
-    let clients = network::components(inputs, &[COMPONENT, Component::MarathonProxy]);
+    let clients = network::components(
+        inputs,
+        &[COMPONENT, Component::MarathonProxy, Component::AppsProxy],
+    );
     let mut admitted = vec![admit(clients, &[port(MARATHON_PORT)])];
     if !inputs.cloud.spec.marathon.is_own() {
         let masters = network::components(inputs, &[Component::Master]);

@@ -288,7 +288,7 @@ fn with_zookeeper_hosts(
         // The same as in zoo.cfg.
         Component::ZooKeeper => size.sized_for,
         Component::Master | Component::Marathon | Component::Slave => client_members(size.members),
-        Component::MesosProxy | Component::MarathonProxy | Component::ZkProxy => 0,
+        Component::MesosProxy | Component::MarathonProxy | Component::ZkProxy | Component::AppsProxy => 0,
     };
     let id = &cloud.id;
     let aliases = (0..members).filter_map(|n| {

@@ -169,9 +169,9 @@ mod tests {
 
     use super::*;
     use crate::external::estate::Member;
-    use crate::external::reach::{Cluster, admit};
     use crate::state::action::Action;
     use crate::state::fixtures::{cloud, live};
+    use mesoscloud_common::reach::{Cluster, admit};
 
     const NETWORKS: &str = "10.1.0.0/16";
 

@@ -222,7 +222,8 @@ pub fn is_taken(ports: &Given, others: &Record) -> bool {
 /// Ports of the nodes by which the proxies are reached.
 pub fn published(spec: &MesosCloudSpec) -> impl Iterator<Item = i32> {
     let ports = spec.proxies.service.node_ports;
-    let ports = [ports.mesos, ports.marathon, ports.zookeeper];
+    let apps = spec.proxies.apps.as_ref().and_then(|apps| apps.service.node_port);
+    let ports = [ports.mesos, ports.marathon, ports.zookeeper, apps];
     ports.into_iter().flatten()
 }
 

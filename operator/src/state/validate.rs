@@ -137,6 +137,7 @@ pub fn validate(cloud: &MesosCloud, cluster_domain: &str, world: &World) -> Vali
         (Component::MesosProxy, "proxies", &spec.proxies.pod),
         (Component::MarathonProxy, "proxies", &spec.proxies.pod),
         (Component::ZkProxy, "proxies", &spec.proxies.pod),
+        (Component::AppsProxy, "proxies", &spec.proxies.pod),
     ];
     let sizes = [
         (Component::ZooKeeper, spec.zookeeper.replicas),
@@ -145,7 +146,10 @@ pub fn validate(cloud: &MesosCloud, cluster_domain: &str, world: &World) -> Vali
     ];
     let mut customizations = BTreeMap::new();
     let mut findings = Vec::new();
-    for (component, block, settings) in blocks {
+    let enabled = blocks
+        .into_iter()
+        .filter(|(component, ..)| component.is_enabled(&spec.proxies));
+    for (component, block, settings) in enabled {
         match PodCustomization::read(component, settings) {
             Ok(customization) => drop(customizations.insert(component, customization)),
             Err(why) => {

@@ -48,7 +48,7 @@ pub fn assess(counts: &[Count], findings: &[Finding], leaders: &Leaders, was_rea
     let mut drafts: Vec<Draft> = Vec::new();
     for count in counts {
         let draft = component_ready(count, findings);
-        // The three proxies share a condition, which is that of the worst.
+        // The proxies share a condition, which is that of the worst.
         match drafts.iter_mut().find(|d| d.type_ == draft.type_) {
             Some(shared) if shared.holds => *shared = draft,
             Some(_) => {}
@@ -223,7 +223,7 @@ mod tests {
         }
     }
 
-    fn all(ready: i32, updated: i32) -> [Count; 7] {
+    fn all(ready: i32, updated: i32) -> [Count; 8] {
         Component::ALL.map(|component| count(component, ready, updated))
     }
 

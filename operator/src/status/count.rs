@@ -74,7 +74,7 @@ pub fn count(cloud: &ValidatedCloud, world: &World, built: &Resources, component
             count_members(none, cloud, world, built)
         }
         Component::Slave => count_slaves(none, cloud, world),
-        Component::MesosProxy | Component::MarathonProxy | Component::ZkProxy => {
+        Component::MesosProxy | Component::MarathonProxy | Component::ZkProxy | Component::AppsProxy => {
             // A copy of a proxy can have the same labels.
             let name = cloud.id.object(component);
             let built = built.of::<Deployment>().find(|proxy| proxy.name == name);

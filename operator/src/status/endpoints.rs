@@ -70,7 +70,10 @@ fn table(
         (Component::MarathonProxy, ports.marathon),
         (Component::ZkProxy, ports.zookeeper),
     ];
-    let proxies = proxies.into_iter();
+    let apps = cloud.spec.proxies.apps.iter();
+    let proxies = proxies
+        .into_iter()
+        .chain(apps.map(|apps| (Component::AppsProxy, apps.service.port)));
     let proxies = proxies.filter_map(|(component, port)| line(id.object(component), component, port));
     slaves.sort_by(|a, b| (&a.address, a.port).cmp(&(&b.address, b.port)));
     slaves.truncate(SLAVE_LINES);

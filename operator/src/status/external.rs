@@ -51,7 +51,10 @@ pub fn report(
         let endpoint = |member| endpoint(component, member);
         report.endpoints.extend(group.members.iter().filter_map(endpoint));
     }
-    for component in Component::PROXIES {
+    for component in Component::PROXIES
+        .into_iter()
+        .filter(|each| each.is_enabled(&cloud.spec.proxies))
+    {
         let count = count(cloud, world, built, component);
         report.findings.extend(troubles(world, built, &count));
         report.counts.push(count);

@@ -61,7 +61,10 @@ impl Report {
         revision: Revision,
     ) -> Self {
         let mut counts = Vec::new();
-        for component in Component::ALL {
+        for component in Component::ALL
+            .into_iter()
+            .filter(|each| each.is_enabled(&cloud.spec.proxies))
+        {
             let count = count(cloud, world, built, component);
             findings.extend(troubles(world, built, &count));
             if component == Component::Marathon {

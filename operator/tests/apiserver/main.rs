@@ -1,6 +1,7 @@
 //! What the operator writes, and what the API server refuses, tested against a real API server without kubelets.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
+mod addresses;
 mod backups;
 mod chart;
 mod conditions;

@@ -172,6 +172,18 @@ async fn a_bad_value_is_refused_with_an_explanation() {
             "each entry of proxies.from must have either an ipBlock",
         ),
         (
+            json!({"proxies": {"apps": {"domain": "*.Example"}}}),
+            "proxies.apps.domain must be a domain name",
+        ),
+        (
+            json!({"proxies": {"apps": {"from": [{}]}}}),
+            "each entry of proxies.apps.from must have either an ipBlock",
+        ),
+        (
+            json!({"proxies": {"apps": {"service": {"nodePort": 30880}}}}),
+            "proxies.apps.service.nodePort requires",
+        ),
+        (
             json!({"proxies": {"users": {}}}),
             "proxies.users.name must name a Secret",
         ),

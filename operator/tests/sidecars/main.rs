@@ -2,12 +2,14 @@
 #![allow(missing_docs, clippy::unwrap_used, clippy::panic)] // tests
 
 mod agent_supervisor;
+mod apps_lab;
 mod endless_responses;
 mod guard;
 mod haproxy_config;
 mod haproxy_restart;
 mod proxy_agent;
 mod proxy_agent_streams;
+mod proxy_apps;
 mod proxy_cross_site;
 mod proxy_crowd;
 mod proxy_election;

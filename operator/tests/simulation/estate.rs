@@ -4,8 +4,8 @@ use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::reason;
 use mesoscloud_common::election::elected::Known;
+use mesoscloud_common::reach::{Cluster, Networks, admit};
 use mesoscloud_operator::external::estate::{self, Group, Member};
-use mesoscloud_operator::external::reach::{Cluster, Networks, admit};
 use mesoscloud_operator::state::action::Action;
 use serde_json::json;
 

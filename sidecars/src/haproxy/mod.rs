@@ -1,4 +1,4 @@
-//! HAProxy's configuration for each of the three proxies.
+//! HAProxy's configuration for each proxy.
 //!
 //! Servers are the members' Services: pods come and go, and the file stays the same. The admin socket is a file in the
 //! pod, and no port allows changes. The rest follows from how HAProxy 3.0.11 behaves:
@@ -24,6 +24,7 @@
 //!   failed connection (`on-error mark-down`).
 
 mod access;
+pub mod apps;
 mod command;
 mod limits;
 mod marathon;
@@ -41,7 +42,7 @@ pub use self::command::command;
 pub use self::limits::{CHECK_TIMEOUT, connect_timeout};
 use self::limits::{MOST_CONNECTIONS, MOST_OLD_WORKERS};
 pub use self::state::{
-    ADMIN_PORT, CFG_KEY, Following, Foreign, HOLD_LIMIT, HOLD_PORT, HOLD_RETRY_STATUS, Kind,
+    ADMIN_PORT, AppsSettings, CFG_KEY, Following, Foreign, HOLD_LIMIT, HOLD_PORT, HOLD_RETRY_STATUS, Kind,
     LISTENERS_SOCKET, Place, ProxyState, RUN_DIR, STATE_KEY, STREAMS_VARIABLE, Server,
 };
 pub use self::state_file::server_states;
@@ -78,6 +79,7 @@ pub fn config(
             servers: servers.to_vec(),
             following,
             foreign,
+            apps: None,
         },
     }
 }
@@ -100,6 +102,8 @@ fn text(
             zookeeper::sections(servers, foreign.is_some()),
             zookeeper::HARD_STOP,
         ),
+        // The agent writes the whole configuration, because it depends on the apps.
+        Kind::Apps => return String::new(),
     };
     let connect_timeout = format!("{}ms", connect_timeout(foreign.is_some()).as_millis());
     format!(

@@ -1,4 +1,4 @@
-//! What the sections of the three proxies have in common.
+//! What the sections of the proxies have in common.
 
 use super::state::{HOLD_LIMIT, HOLD_PORT, Server};
 

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use mesoscloud_common::cloud::message::Message;
-use mesoscloud_common::cloud::names::{MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT};
+use mesoscloud_common::cloud::names::{APPS_HTTP_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT};
 use mesoscloud_common::election::candidate::Candidate;
 use mesoscloud_common::election::folders::Election;
+use mesoscloud_common::reach::{Cluster, Networks};
 use mesoscloud_crds::spec::Scheme;
 use serde::{Deserialize, Serialize};
 
@@ -41,7 +42,7 @@ pub const MARATHON_MEMBER_BACKEND: &str = "marathon-members";
 /// The members.
 pub const ZOOKEEPER_BACKEND: &str = "zookeeper";
 
-/// One of the three proxies.
+/// One of the proxies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
@@ -51,6 +52,8 @@ pub enum Kind {
     Marathon,
     /// In front of ZooKeeper: any member that serves.
     ZooKeeper,
+    /// In front of the apps. Its members are the Marathons, from which the agent learns the apps; HAProxy never connects to them.
+    Apps,
 }
 
 impl Kind {
@@ -60,6 +63,7 @@ impl Kind {
             Self::Mesos => MASTER_PORT,
             Self::Marathon => MARATHON_PORT,
             Self::ZooKeeper => ZOOKEEPER_PORT,
+            Self::Apps => APPS_HTTP_PORT,
         }
     }
 
@@ -68,7 +72,7 @@ impl Kind {
         match self {
             Self::Mesos => Some(MESOS_BACKEND),
             Self::Marathon => Some(MARATHON_LEADER_BACKEND),
-            Self::ZooKeeper => None,
+            Self::ZooKeeper | Self::Apps => None,
         }
     }
 
@@ -77,7 +81,7 @@ impl Kind {
         match self {
             Self::Mesos => &[MESOS_BACKEND, MESOS_CHANGES_BACKEND],
             Self::Marathon => &[MARATHON_LEADER_BACKEND],
-            Self::ZooKeeper => &[],
+            Self::ZooKeeper | Self::Apps => &[],
         }
     }
 
@@ -92,6 +96,7 @@ impl Kind {
             Self::Mesos => &[MESOS_BACKEND],
             Self::Marathon => &[MARATHON_LEADER_BACKEND, MARATHON_MEMBER_BACKEND],
             Self::ZooKeeper => &[ZOOKEEPER_BACKEND],
+            Self::Apps => &[],
         }
     }
 }
@@ -122,6 +127,18 @@ pub struct ProxyState {
     /// What is different in front of an external estate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub foreign: Option<Foreign>,
+    /// The settings of the apps proxy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub apps: Option<AppsSettings>,
+}
+
+/// How the agent of the apps proxy turns apps into routes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppsSettings {
+    /// Domain of the apps' default host names.
+    pub domain: String,
+    /// For an external cluster: the networks in which its tasks may be, and those of this cluster, in which they may not.
+    pub reach: Option<(Networks, Cluster)>,
 }
 
 impl Message for ProxyState {
@@ -165,7 +182,7 @@ impl ProxyState {
         let place = self.following.place.as_ref()?;
         match self.kind {
             Kind::Mesos => Some(Election::of_masters(&place.path)),
-            Kind::Marathon => Some(Election::of_marathons(&place.path)),
+            Kind::Marathon | Kind::Apps => Some(Election::of_marathons(&place.path)),
             Kind::ZooKeeper => None,
         }
     }

@@ -12,7 +12,7 @@ use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 use super::container_ids::ContainerIds;
 use super::engine::Engine;
 use super::install::{CLIENT_REMEDY, DOCKER_CLIENT, PROGRAM, make_executable, unusable};
-use super::{docker_wrapper, hostname, identity, image, work_folder};
+use super::{dns, docker_wrapper, hostname, identity, image, work_folder};
 
 /// File from which Kubernetes reads a container's termination message.
 pub const TERMINATION_LOG: &str = "/dev/termination-log";
@@ -47,6 +47,9 @@ pub struct Check {
     /// The slave's hostname. Default: detected automatically.
     #[arg(long, env = "MESOSCLOUD_HOSTNAME")]
     hostname: Option<String>,
+    /// Gives the containers of tasks the resolver of this pod.
+    #[arg(long, env = "MESOSCLOUD_CLUSTER_DNS")]
+    cluster_dns: bool,
     /// File for failures, which the operator reads.
     #[arg(long, default_value = TERMINATION_LOG)]
     pub termination_log: PathBuf,
@@ -83,7 +86,6 @@ pub async fn check(options: &Check) -> Vec<PreflightFailure> {
         }
     }
     let hostname = options.hostname.clone().unwrap_or_else(|| {
-        let read = |path| fs::read_to_string(path).unwrap_or_default();
         let own = hostname::own_addresses(&read("/proc/net/fib_trie"));
         let default = hostname::default_gateway(&read("/proc/net/route"));
         hostname::task_host(options.node_ip, gateway, &own, default).to_string()
@@ -141,7 +143,9 @@ async fn prepare_docker(options: &Check) -> Result<Option<Ipv4Addr>, PreflightFa
         options.run_dir.join(PROGRAM).display()
     );
     let has_secrets = Path::new(PULL_SECRETS_DIR).exists();
-    let text = docker_wrapper::wrapper(&client, api, has_secrets.then_some((&renew, &credentials)));
+    let gateway = engine.gateway().await;
+    let dns = dns_options(options, gateway);
+    let text = docker_wrapper::wrapper(&client, api, has_secrets.then_some((&renew, &credentials)), &dns);
     let wrapper = options.run_dir.join("docker");
     fs::write(&wrapper, text)
         .and_then(|()| make_executable(&wrapper))
@@ -153,7 +157,27 @@ async fn prepare_docker(options: &Check) -> Result<Option<Ipv4Addr>, PreflightFa
             .for_each(|name| println!("removed {name}, which the slave left behind")),
         Err(error) => eprintln!("containers that the slave left behind could not be removed: {error}"),
     }
-    Ok(engine.gateway().await)
+    Ok(gateway)
+}
+
+/// The DNS options for the containers of tasks. `gateway` is that of Docker's own network.
+fn dns_options(options: &Check, gateway: Option<Ipv4Addr>) -> Vec<String> {
+    if !options.cluster_dns {
+        return Vec::new();
+    }
+    let own = hostname::own_addresses(&read("/proc/net/fib_trie"));
+    if gateway.is_some_and(|gateway| !own.contains(&gateway)) {
+        println!(
+            "tasks keep Docker's resolver, because Docker runs outside this node, where no Service can be reached"
+        );
+        return Vec::new();
+    }
+    dns::docker_options(&read("/etc/resolv.conf"))
+}
+
+/// A file of the system; empty if it cannot be read.
+fn read(path: &str) -> String {
+    fs::read_to_string(path).unwrap_or_default()
 }
 
 async fn remove_left_tasks(engine: &Engine, work_dir: &Path) -> Result<Vec<String>, Box<dyn Error>> {

@@ -68,8 +68,14 @@ pub fn choose(
 }
 
 /// The wrapper script for a client, which only needs a shell. An app can have its own credentials in its HOME, as usual with Mesos. For
-/// other apps, the command `renew_credentials` writes credentials into the folder.
-pub fn wrapper(client: &Client, api: Version, renew_credentials: Option<(&str, &Path)>) -> String {
+/// other apps, the command `renew_credentials` writes credentials into the folder. `dns` are options for each container without DNS
+/// settings of its own.
+pub fn wrapper(
+    client: &Client,
+    api: Version,
+    renew_credentials: Option<(&str, &Path)>,
+    dns: &[String],
+) -> String {
     // Mesos expects three numbers and a comma, without the suffixes of distributions.
     let plain = |c: char| c.is_ascii_digit() || c == '.';
     let end = client.version.find(|c| !plain(c)).unwrap_or(client.version.len());
@@ -79,7 +85,7 @@ pub fn wrapper(client: &Client, api: Version, renew_credentials: Option<(&str, &
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 DOCKER_API_VERSION={api}
 export PATH DOCKER_API_VERSION
-{credentials}case "$# $*" in
+{credentials}{dns}case "$# $*" in
 "1 --version" | "3 -H "*" --version")
     echo "Docker version {version}, build unknown"
     ;;
@@ -94,6 +100,7 @@ esac
 "#,
         version = &client.version[..end],
         path = client.path.display(),
+        dns = add_to_run(dns),
         credentials = renew_credentials.map_or_else(String::new, |(renew, folder)| {
             let folder = folder.display();
             format!(
@@ -104,6 +111,29 @@ fi
 "#
             )
         })
+    )
+}
+
+/// The lines of the script that add these DNS options to `docker -H SOCKET run`. Docker refuses them for a container that joins the network
+/// of another.
+fn add_to_run(options: &[String]) -> String {
+    if options.is_empty() {
+        return String::new();
+    }
+    let options = options.join(" ");
+    format!(
+        r#"has_own_dns() {{
+    for argument; do
+        case $argument in --dns | --dns=* | container:* | --net=container:* | --network=container:*) return 0 ;; esac
+    done
+    return 1
+}}
+if [ "$1 $3" = "-H run" ] && ! has_own_dns "$@"; then
+    socket=$2
+    shift 3
+    set -- -H "$socket" run {options} "$@"
+fi
+"#
     )
 }
 
@@ -175,7 +205,10 @@ mod tests {
         );
         let client = client(&docker, "26.1.5+dfsg1", "1.45");
         let renew = Some(("echo renew", Path::new("/c")));
-        let wrapper = executable("wrapper", &wrapper(&client, api("1.44"), renew));
+        let wrapper = executable(
+            "wrapper",
+            &wrapper(&client, api("1.44"), renew, &["--dns=1".to_owned()]),
+        );
         let run = |args: &[&str]| {
             let output = Command::new(&wrapper).args(args).env_clear().output().unwrap();
             String::from_utf8(output.stdout).unwrap()
@@ -184,7 +217,13 @@ mod tests {
         assert_eq!(run(&["--version"]), version);
         assert_eq!(run(&["-H", "unix:///x", "--version"]), version);
         let task = ["-H", "x", "run", "a b", "--version"];
-        assert_eq!(run(&task), "1.44 /c 5 -H x run a b --version\n");
+        assert_eq!(run(&task), "1.44 /c 6 -H x run --dns=1 a b --version\n");
+        for own in ["--dns=2", "--network=container:a"] {
+            assert_eq!(
+                run(&["-H", "x", "run", own]),
+                format!("1.44 /c 4 -H x run {own}\n")
+            );
+        }
         let container = ["-H", "x", "inspect", "mesos-1"];
         assert_eq!(run(&container), "1.44 /c 4 -H x inspect mesos-1\n");
         let image = ["-H", "x", "inspect", "registry:5000/app:1"];

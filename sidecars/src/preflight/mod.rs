@@ -3,7 +3,7 @@
 //! - `docker_wrapper` and `image` look for the programs of the slave's image, and `install` adds others.
 //! - `work_folder`, `container_ids` and `identity` read what the slave's previous life has left.
 //! - `processes` tells the slave's processes from those of its node or pod.
-//! - `engine` talks to Docker, and `hostname` finds where that publishes ports.
+//! - `engine` talks to Docker, and `hostname` finds where that publishes ports. `dns` has the resolver for its containers.
 //! - `check` uses all of these before the slave starts, and `start` starts it.
 //! - `readiness` is the probe of the running slave.
 //! - `start_engine` and `credentials` are for the Docker engine in a slave's pod.
@@ -11,6 +11,7 @@
 mod check;
 pub(super) mod container_ids;
 mod credentials;
+mod dns;
 mod docker_wrapper;
 pub(super) mod engine;
 mod hostname;

@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
+use super::apps;
 use super::config_map::Desired;
 use super::election::{self, Elected};
 use super::farewell::Farewell;
@@ -60,7 +61,7 @@ impl Agent {
     }
 
     /// Keeps HAProxy as desired. Never ends.
-    pub async fn run(mut self, mut desired: watch::Receiver<Option<Desired>>) {
+    pub async fn run(mut self, mut written: watch::Receiver<Option<Desired>>) {
         let (sender, mut changes) = mpsc::unbounded_channel();
         let (elections, mut elected) = watch::channel(Elected::Unknown);
         let mut connections: Option<(Vec<Server>, JoinSet<()>)> = None;
@@ -83,16 +84,19 @@ impl Agent {
                 },
                 Some(changed) = changes.recv() => changed,
                 Some(Ok((question, leads))) = self.questions.join_next() => Event::Answered(question, leads),
-                Ok(()) = desired.changed() => Event::Check,
+                Ok(()) = written.changed() => Event::Check,
                 _ = checks.tick() => Event::Check,
                 () = sleep(pause), if is_leader_wanted => Event::Tick,
                 () = self.hold.arrival(), if !is_leader_wanted => Event::Held,
             };
             let arrived = Instant::now();
-            let Some(desired) = desired.borrow().clone().or_else(|| self.settings.good().cloned()) else {
+            let Some(desired) = written.borrow().clone().or_else(|| self.settings.good().cloned()) else {
                 continue;
             };
             let state = &desired.state;
+            if state.kind == Kind::Apps {
+                return apps::run(self.settings, self.status, desired, written).await;
+            }
             if state.kind == Kind::Mesos
                 && connections
                     .as_ref()

@@ -1,5 +1,7 @@
 //! The proxy's configuration, as the operator last wrote it.
 
+use std::collections::BTreeMap;
+
 use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::runtime::{WatchStreamExt as _, watcher};
@@ -25,6 +27,9 @@ pub struct Desired {
     /// The passwords and certificates for an external estate. They come from a Secret.
     #[serde(default)]
     pub login: Login,
+    /// Further files that the configuration names, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: BTreeMap<String, String>,
 }
 
 impl Desired {
@@ -39,6 +44,7 @@ impl Desired {
                 .ok()?,
             certificate: None,
             login: Login::default(),
+            files: BTreeMap::new(),
         })
     }
 }

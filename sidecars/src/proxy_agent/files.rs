@@ -39,6 +39,9 @@ pub fn write(dir: &Path, desired: &Desired, known: &States) -> io::Result<()> {
     if let Some(ca) = &desired.login.ca {
         put(dir, CA_FILE, ca.as_bytes())?;
     }
+    for (name, content) in &desired.files {
+        put(dir, name, content.as_bytes())?;
+    }
     // The operator writes one configuration for the agents of all releases.
     let cfg = format!("global\n    setenv {STREAMS_VARIABLE} 1\n\n{}", desired.cfg);
     put(dir, CFG_KEY, cfg.as_bytes())

@@ -7,6 +7,8 @@ use std::time::{Duration, SystemTime};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
+use mesoscloud_common::app::routes::{AppRoutes, ROUTES_PATH, Routes};
+use mesoscloud_common::cloud::message;
 use mesoscloud_common::exposition::{self, register, register_seconds, status};
 use mesoscloud_common::lock;
 use prometheus_client::encoding::EncodeLabelValue;
@@ -36,7 +38,11 @@ pub struct Status {
     elected: Gauge,
     held: Gauge,
     holds: Family<Label<Outcome>, Counter>,
+    app_tasks: Family<Label<String>, Gauge>,
+    follows_marathon: Gauge,
     haproxy: Mutex<Haproxy>,
+    /// `None` until HAProxy serves the apps.
+    routes: Mutex<Option<Routes>>,
 }
 
 /// The last known state of HAProxy.
@@ -140,7 +146,18 @@ impl Default for Status {
             ),
             held: register(all, "held", "Requests that wait for a leader now"),
             holds: register(all, "holds", "Requests for which there was no leader, by outcome"),
+            app_tasks: register(
+                all,
+                "app_tasks",
+                "Tasks of an app that get requests from the apps proxy",
+            ),
+            follows_marathon: register(
+                all,
+                "follows_marathon",
+                "1 while the apps proxy receives Marathon's events; 0 while it keeps its servers, and in other proxies",
+            ),
             registry,
+            routes: Mutex::default(),
             haproxy: Mutex::default(),
         }
     }
@@ -208,12 +225,16 @@ impl Status {
     /// HAProxy runs with these settings, and its servers have these states.
     pub(super) fn serves(&self, state: &ProxyState, states: &States) {
         let backends = state.kind.backends();
-        let is_up = |name: &str| states.is_up(backends[0], name);
+        let is_up = |name: &str| {
+            backends
+                .first()
+                .is_some_and(|backend| states.is_up(backend, name))
+        };
         self.settings.clear();
         let settings = [("settings", state.settings.clone())];
         self.settings.get_or_create(&settings).set(1);
         self.up.clear();
-        for server in &state.servers {
+        for server in state.servers.iter().filter(|_| !backends.is_empty()) {
             let label = [("server", server.name.clone())];
             self.up.get_or_create(&label).set(is_up(&server.name).into());
         }
@@ -240,6 +261,38 @@ impl Status {
         }
     }
 
+    /// Whether the apps proxy receives Marathon's events.
+    pub(super) fn follows_marathon(&self, follows: bool) {
+        self.follows_marathon.set(follows.into());
+    }
+
+    /// HAProxy serves the apps in this way.
+    pub(super) fn routes_are(&self, routes: Routes) {
+        self.app_tasks.clear();
+        for (app, routes) in &routes.apps {
+            self.count_tasks(app, routes.tasks);
+        }
+        *lock(&self.routes) = Some(routes);
+    }
+
+    /// The routes of one app have changed.
+    pub(super) fn app_routes_are(&self, app: &str, new: AppRoutes) {
+        if let Some(routes) = lock(&self.routes).as_mut() {
+            self.count_tasks(app, new.tasks);
+            routes.apps.insert(app.to_owned(), new);
+        }
+    }
+
+    fn count_tasks(&self, app: &str, tasks: usize) {
+        let gauge = self.app_tasks.get_or_create(&[("app", app.to_owned())]);
+        gauge.set(tasks.try_into().unwrap_or(i64::MAX));
+    }
+
+    /// How HAProxy serves the apps, if it does.
+    pub fn routes(&self) -> Option<Routes> {
+        lock(&self.routes).clone()
+    }
+
     /// Whether this proxy can take requests, with an explanation.
     pub fn ready(&self) -> (bool, String) {
         let haproxy = lock(&self.haproxy);
@@ -262,9 +315,13 @@ impl Status {
     }
 }
 
-/// Serves `/livez`, `/startupz`, `/readyz` and `/metrics` until the process ends.
+/// Serves `/livez`, `/startupz`, `/readyz`, `/routes` and `/metrics` until the process ends.
 pub async fn serve(address: SocketAddr, agent: Arc<Status>) -> std::io::Result<()> {
-    let (start, ready) = (agent.clone(), agent.clone());
+    let (start, ready, apps) = (agent.clone(), agent.clone(), agent.clone());
+    let routes = async move || {
+        let routes = apps.routes().ok_or(StatusCode::SERVICE_UNAVAILABLE);
+        routes.map(|routes| message::write(&routes))
+    };
     let is_ready = async move || {
         let (is_ready, text) = ready.ready();
         (status(is_ready), text)
@@ -276,6 +333,7 @@ pub async fn serve(address: SocketAddr, agent: Arc<Status>) -> std::io::Result<(
             get(async move || status(lock(&start.haproxy).started)),
         )
         .route("/readyz", get(is_ready))
+        .route(ROUTES_PATH, get(routes))
         .route("/metrics", get(async move || exposition::answer(agent.metrics())));
     axum::serve(tokio::net::TcpListener::bind(address).await?, router).await
 }
@@ -296,6 +354,7 @@ mod tests {
             .get_or_create(&[("settings", String::new())])
             .set(1);
         status.up.get_or_create(&[("server", String::new())]).set(1);
+        status.count_tasks("/web", 1);
         assert_has_monitored(&status.metrics(), |name| name.starts_with("mesoscloud_proxy_"));
     }
 }

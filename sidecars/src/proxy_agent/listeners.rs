@@ -16,6 +16,7 @@ use rustix::net::{
     AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
     SendAncillaryMessage, SendFlags, getsockname, recvmsg, sendmsg,
 };
+use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, Interest};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::time::{Instant, interval, sleep, timeout};
@@ -26,7 +27,7 @@ use crate::haproxy::LISTENERS_SOCKET;
 const REQUEST: &[u8] = b"_getsocks\n";
 /// The bytes that HAProxy sends with each socket.
 const DESCRIPTION: [u8; 6] = [0; 6];
-/// Most sockets in one message (`MAX_SEND_FD`); HAProxy has four here.
+/// Most sockets in one message (`MAX_SEND_FD`). Each message is acknowledged.
 const MOST: usize = 252;
 /// How often HAProxy is asked for its sockets.
 const PACE: Duration = Duration::from_secs(1);
@@ -38,6 +39,12 @@ const RESTART: Duration = Duration::from_secs(5);
 /// Keeps the sockets of the HAProxy whose command sockets are in `dir`, for the next one that starts there.
 /// If that fails, HAProxy only creates new sockets.
 pub async fn keep_listeners(dir: &Path) {
+    // The apps proxy has a socket for each service port, and many container runtimes start with a limit of 1,024 files.
+    let mut files = getrlimit(Resource::Nofile);
+    files.current = files.maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, files) {
+        tracing::warn!(%error, "the limit on open files cannot be raised");
+    }
     loop {
         if let Err(error) = hold_and_hand_over(dir).await {
             tracing::warn!(%error, "HAProxy's listening sockets are not kept");
@@ -85,15 +92,14 @@ async fn take(socket: &Path) -> io::Result<Vec<OwnedFd>> {
     haproxy.write_all(REQUEST).await?;
     let count = haproxy.read_i32_le().await?;
     let mut sockets = Vec::new();
-    if count > 0 {
+    while sockets.len() < usize::try_from(count).unwrap_or_default() {
+        let before = sockets.len();
         let receive = || receive(&haproxy, &mut sockets);
         haproxy.async_io(Interest::READABLE, receive).await?;
-    }
-    // HAProxy may have died during its answer.
-    if i32::try_from(sockets.len()) != Ok(count) {
-        return Err(io::ErrorKind::UnexpectedEof.into());
-    }
-    if count > 0 {
+        // HAProxy may have died during its answer.
+        if sockets.len() == before {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
         // Without an acknowledgement it logs a warning.
         haproxy.write_i32_le(count).await?;
     }
@@ -123,20 +129,19 @@ async fn hand_over(mut haproxy: UnixStream, sockets: &[OwnedFd]) -> io::Result<(
     haproxy.read_exact(&mut [0; REQUEST.len()]).await?;
     let count = i32::try_from(sockets.len()).unwrap_or_default();
     haproxy.write_i32_le(count).await?;
-    if sockets.is_empty() {
-        return Ok(());
+    for sockets in sockets.chunks(MOST) {
+        let descriptions = DESCRIPTION.repeat(sockets.len());
+        let sockets: Vec<_> = sockets.iter().map(|socket| socket.as_fd()).collect();
+        let send = || {
+            let mut space = [MaybeUninit::uninit(); cmsg_space!(ScmRights(MOST))];
+            let mut attached = SendAncillaryBuffer::new(&mut space);
+            attached.push(SendAncillaryMessage::ScmRights(&sockets));
+            let parts = &[IoSlice::new(&descriptions)];
+            Ok(sendmsg(&haproxy, parts, &mut attached, SendFlags::empty())?)
+        };
+        haproxy.async_io(Interest::WRITABLE, send).await?;
+        // HAProxy acknowledges them.
+        haproxy.read_i32_le().await?;
     }
-    let descriptions = DESCRIPTION.repeat(sockets.len());
-    let sockets: Vec<_> = sockets.iter().map(|socket| socket.as_fd()).collect();
-    let send = || {
-        let mut space = [MaybeUninit::uninit(); cmsg_space!(ScmRights(MOST))];
-        let mut attached = SendAncillaryBuffer::new(&mut space);
-        attached.push(SendAncillaryMessage::ScmRights(&sockets));
-        let parts = &[IoSlice::new(&descriptions)];
-        Ok(sendmsg(&haproxy, parts, &mut attached, SendFlags::empty())?)
-    };
-    haproxy.async_io(Interest::WRITABLE, send).await?;
-    // HAProxy acknowledges them.
-    haproxy.read_i32_le().await?;
     Ok(())
 }

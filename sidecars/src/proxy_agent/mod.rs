@@ -8,11 +8,13 @@
 //! - `socket` and `files` talk to HAProxy, `health` has the agent's metrics, and `settings` makes HAProxy run as desired.
 //! - `election`, `idle_connections` and `probe` observe the members.
 //! - `leader` and `farewell` decide what follows from that, and `hold` lets requests wait meanwhile.
+//! - `apps` does all this for the apps proxy, whose servers are tasks.
 //! - `agent` connects all of these.
 //! - `listeners` keeps HAProxy's sockets while it restarts.
 //! - `supervisor` keeps the agent running, from a process of its own.
 
 mod agent;
+mod apps;
 mod config_map;
 mod election;
 mod farewell;

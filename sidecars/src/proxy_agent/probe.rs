@@ -19,7 +19,7 @@ const GLANCE: Duration = Duration::from_millis(250);
 pub fn access(desired: &Desired, server: &str, address: &str) -> Result<Access, Error> {
     let place = address.parse()?;
     match &desired.state.foreign {
-        Some(foreign) if desired.state.kind == Kind::Marathon => {
+        Some(foreign) if desired.state.kind != Kind::Mesos => {
             let host = foreign.hosts.get(server).map_or(address, String::as_str);
             Ok(desired.login.access(foreign.scheme, host, place)?)
         }
@@ -59,7 +59,7 @@ pub async fn leads(kind: Kind, member: &Access, is_elected: bool) -> Option<bool
 fn path(kind: Kind) -> &'static str {
     match kind {
         Kind::Mesos => "/master/api/v1/scheduler",
-        Kind::Marathon => "/v2/leader",
+        Kind::Marathon | Kind::Apps => "/v2/leader",
         // Its members are never asked.
         Kind::ZooKeeper => "/",
     }
@@ -68,7 +68,7 @@ fn path(kind: Kind) -> &'static str {
 fn is_leaders<T>(kind: Kind, answer: &Response<T>) -> bool {
     match kind {
         Kind::Mesos => matches!(answer.status().as_u16(), 403 | 405),
-        Kind::Marathon => {
+        Kind::Marathon | Kind::Apps => {
             answer.status() == StatusCode::OK && !answer.headers().contains_key("x-marathon-via")
         }
         Kind::ZooKeeper => false,

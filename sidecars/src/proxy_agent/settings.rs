@@ -82,12 +82,31 @@ impl Settings {
         let is_new = worker.settings != *settings && self.refused.as_ref() != Some(settings);
         let reloaded = is_new && self.reload(desired, &worker, since).await?;
         let served = self.good.as_ref().unwrap_or(desired);
-        self.status.serves(&served.state, &self.sockets.servers().await?);
+        self.status
+            .serves(&served.state, &self.member_states(served).await?);
         if served.certificate.is_some() {
             self.status
                 .certificate_ends(self.sockets.certificate_end(CERTIFICATE_FILE).await?);
         }
         Ok(reloaded)
+    }
+
+    /// The directory with HAProxy's files.
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Lets settings that HAProxy has refused be tried again.
+    pub fn forget_refusal(&mut self) {
+        self.refused = None;
+    }
+
+    /// The states of the servers that are members. The apps proxy has none, but thousands of others.
+    async fn member_states(&self, desired: &Desired) -> Result<States, Error> {
+        if desired.state.kind.backends().is_empty() {
+            return Ok(States::default());
+        }
+        Ok(self.sockets.servers().await?)
     }
 
     /// Keeps the settings of the running worker for its next start.
@@ -114,7 +133,7 @@ impl Settings {
     /// Returns whether HAProxy has accepted the settings.
     async fn reload(&mut self, desired: &Desired, old: &Worker, since: Instant) -> Result<bool, Error> {
         let settings = &desired.state.settings;
-        files::write(&self.dir, desired, &self.sockets.servers().await?)?;
+        files::write(&self.dir, desired, &self.member_states(desired).await?)?;
         let answer = self.sockets.reload().await;
         if let Ok(Ok(())) = answer {
             let worker = self.await_worker_after(old).await?;

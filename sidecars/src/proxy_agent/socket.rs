@@ -67,6 +67,11 @@ impl States {
         self.of(backend, server).is_some_and(|state| state.up)
     }
 
+    /// Every server as its backend and its name, with its state.
+    pub fn into_servers(self) -> impl Iterator<Item = ((String, String), ServerState)> {
+        self.0.into_iter()
+    }
+
     /// The servers of a backend that certainly do not lead. One that is down because it was slow may still lead, unless another one does.
     pub fn not_leading(&self, backend: &str, servers: &[Server]) -> Vec<String> {
         let has_leader = servers.iter().any(|server| self.is_up(backend, &server.name));
@@ -148,6 +153,15 @@ impl Sockets {
             .await
     }
 
+    /// Runs several commands, and returns what they print together. A command that fails does not stop the others.
+    pub async fn run_all(&self, commands: &[String]) -> Result<String, Error> {
+        let mut printed = String::new();
+        for line in lines(commands) {
+            printed += &self.ask_worker(&line).await?;
+        }
+        Ok(printed)
+    }
+
     async fn order(&self, command: String) -> Result<(), Error> {
         let answer = self.ask_worker(&command).await?;
         // An empty answer means success.
@@ -186,6 +200,19 @@ impl Sockets {
             .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
             .map_err(|source| Error::Unreachable { socket, source })
     }
+}
+
+/// Joins commands to lines that fit into HAProxy's buffer of 16 KiB.
+fn lines(commands: &[String]) -> Vec<String> {
+    const LONGEST: usize = 12_000;
+    let mut lines = Vec::<String>::new();
+    for command in commands {
+        match lines.last_mut() {
+            Some(line) if line.len() + command.len() < LONGEST => line.extend([";", command]),
+            _ => lines.push(command.clone()),
+        }
+    }
+    lines
 }
 
 /// Reads the answer to `show ssl cert`.

@@ -60,12 +60,7 @@ impl Outlook {
             .await?
             .items;
         let apps = apps.iter().filter(|app| app.spec.cloud_ref.name == name);
-        let declared = apps.map(|app| {
-            (
-                objects::app_id(app.spec.app.get("id")),
-                app.spec.drift == Drift::Correct,
-            )
-        });
+        let declared = apps.map(|app| (app.app_id(), app.spec.drift == Drift::Correct));
         Ok(Self {
             cloud: format!("{}/{name}", cloud.client.default_namespace()),
             created: created.iter().map(objects::title).collect(),

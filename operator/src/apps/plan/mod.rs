@@ -98,17 +98,11 @@ pub enum Outcome {
     Refused(&'static str, String),
 }
 
-/// The absolute id of a MarathonApp's app, as Marathon returns it.
-pub fn app_id(app: &MarathonApp) -> String {
-    let id = app.spec.app.get("id").and_then(Value::as_str).unwrap_or_default();
-    format!("/{}", id.trim_matches('/'))
-}
-
 pub fn plan(observed: &Observed) -> Plan {
     let owners = owners(observed);
     let mut plan = Plan::default();
     for app in &observed.declared {
-        let (id, name) = (app_id(app), app.name_any());
+        let (id, name) = (app.app_id(), app.name_any());
         let owner = owners[&id];
         if !ptr::eq(owner, app.as_ref()) {
             plan.decisions.insert(name, claimed(app, owner, observed));
@@ -150,7 +144,7 @@ pub fn plan(observed: &Observed) -> Plan {
         }
         plan.record.insert(id.clone(), sent.clone());
         // One that was recreated has another UID, but still declares the app.
-        let is_declared = |app: &Arc<MarathonApp>| sent.is_from(app) || app_id(app) == *id;
+        let is_declared = |app: &Arc<MarathonApp>| sent.is_from(app) || app.app_id() == *id;
         if sent.ends_with_it && !observed.unreadable.iter().any(is_declared) {
             plan.deletions.insert(id.clone(), may_force(id, observed));
         }
@@ -177,7 +171,7 @@ pub fn circumstances(app: &MarathonApp, observed: &Observed) -> u64 {
 /// Records which apps stay when their MarathonApps are deleted. This takes effect at once, even if no Marathon answers.
 pub fn note_orphans(record: &mut Record, declared: &[Arc<MarathonApp>]) {
     for app in declared {
-        if let Some(sent) = record.get_mut(&app_id(app)).filter(|sent| sent.is_from(app)) {
+        if let Some(sent) = record.get_mut(&app.app_id()).filter(|sent| sent.is_from(app)) {
             sent.ends_with_it &= app.spec.deletion_policy == DeletionPolicy::Delete;
         }
     }
@@ -185,7 +179,7 @@ pub fn note_orphans(record: &mut Record, declared: &[Arc<MarathonApp>]) {
 
 /// Adds to the record of a plan that Marathon has accepted an app, as this version.
 pub fn note_accepted(record: &mut Record, observed: &Observed, app: &MarathonApp, version: String) {
-    let id = app_id(app);
+    let id = app.app_id();
     if let Some(sent) = record.get_mut(&id) {
         // If nothing changes, the app keeps its version.
         let unchanged = observed.running.get(&id).map(|running| running.version.clone());
@@ -215,7 +209,7 @@ fn owners(observed: &Observed) -> BTreeMap<String, &MarathonApp> {
     };
     let mut owners = BTreeMap::<String, &MarathonApp>::new();
     for app in &observed.declared {
-        let id = app_id(app);
+        let id = app.app_id();
         let owner = owners.entry(id.clone()).or_insert(app);
         if rank(&id, app) < rank(&id, owner) {
             *owner = app;
@@ -224,7 +218,7 @@ fn owners(observed: &Observed) -> BTreeMap<String, &MarathonApp> {
     // Another cloud has to find the same, and does not know this one's record.
     let age = |app: &MarathonApp| (app.creation_timestamp(), app.uid());
     for rival in &observed.rivals {
-        let owner = owners.entry(app_id(rival)).or_insert(rival);
+        let owner = owners.entry(rival.app_id()).or_insert(rival);
         if age(rival) < age(owner) {
             *owner = rival;
         }
@@ -253,7 +247,7 @@ fn claimed(app: &MarathonApp, owner: &MarathonApp, observed: &Observed) -> Decis
 }
 
 fn decide(app: &MarathonApp, config: &Result<Config, Unavailable>, observed: &Observed) -> Decision {
-    let id = &app_id(app);
+    let id = &app.app_id();
     let apply = |forced| match config {
         Ok(_) => Decision::Apply { forced },
         // Until the variables are available, the running app is not changed.

@@ -63,7 +63,10 @@ pub fn policy(inputs: &Inputs<'_>, component: Component, admitted: &[Value]) -> 
 
 /// Pods of these components of the cloud.
 pub fn components(inputs: &Inputs<'_>, components: &[Component]) -> Peers {
-    let peers = components.iter().map(|each| component(inputs.cloud, *each));
+    let enabled = components
+        .iter()
+        .filter(|each| each.is_enabled(&inputs.cloud.spec.proxies));
+    let peers = enabled.map(|each| component(inputs.cloud, *each));
     Peers::These(peers.collect())
 }
 
@@ -113,9 +116,14 @@ pub fn is_on_host(slaves: &DaemonSet) -> bool {
 /// The proxies' clients: those in the spec, or else the cloud's own namespace, or all if the Services are published outside of the cluster.
 pub fn clients(inputs: &Inputs<'_>) -> Peers {
     let proxies = &inputs.cloud.spec.proxies;
-    if !proxies.from.is_empty() {
-        Peers::These(proxies.from.clone())
-    } else if proxies.service.type_ == ServiceType::ClusterIP {
+    clients_of(&proxies.from, proxies.service.type_)
+}
+
+/// The same for a proxy with these settings.
+pub fn clients_of(from: &[NetworkPolicyPeer], published: ServiceType) -> Peers {
+    if !from.is_empty() {
+        Peers::These(from.to_vec())
+    } else if published == ServiceType::ClusterIP {
         Peers::These(object(json!([{"podSelector": {}}])))
     } else {
         Peers::All

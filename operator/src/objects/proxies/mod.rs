@@ -1,4 +1,5 @@
-//! The HAProxy in front of the masters, the Marathons and ZooKeeper.
+//! The HAProxy in front of the masters, the Marathons, ZooKeeper and the apps.
 
+pub(crate) mod apps;
 pub(crate) mod objects;
 mod pod;

@@ -1,4 +1,4 @@
-//! The objects of the three proxies. Their pods are in [`super::pod`].
+//! The objects of the proxies. Their pods are in [`super::pod`].
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
@@ -8,14 +8,15 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt as _;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::message;
-use mesoscloud_common::cloud::names::{MEMBERS_ANNOTATION, ZOOKEEPER_PORT};
+use mesoscloud_common::cloud::names::{MARATHON_PORT, MEMBERS_ANNOTATION, PROXY_AGENT_PORT, ZOOKEEPER_PORT};
 use mesoscloud_crds::spec::ServiceType;
 use mesoscloud_sidecars::haproxy::{
     self, ADMIN_PORT, Access, CFG_KEY, Following, Kind, Place, ProxyConfig, STATE_KEY, Server,
 };
 use serde_json::json;
 
-use super::pod::{AGENT_PORT, Proxy};
+use super::apps;
+use super::pod::Proxy;
 use crate::objects::backup;
 use crate::objects::inputs::{Inputs, Resources, disruption_budget, metadata};
 use crate::objects::literal::object;
@@ -24,13 +25,18 @@ use crate::objects::update::ChosenTemplate;
 
 /// Adds the proxies' objects. `config` returns the configuration of each, or `None` to keep the live one.
 pub fn build(inputs: &Inputs<'_>, resources: &mut Resources, config: impl Fn(Kind) -> Option<ProxyConfig>) {
-    let service = &inputs.cloud.spec.proxies.service;
-    let (ports, node_ports) = (service.ports, service.node_ports);
-    for (kind, port, node_port) in [
+    let spec = &inputs.cloud.spec.proxies;
+    let (ports, node_ports) = (spec.service.ports, spec.service.node_ports);
+    let apps = spec
+        .apps
+        .iter()
+        .map(|apps| (Kind::Apps, apps.service.port, apps.service.node_port));
+    let always = [
         (Kind::Mesos, ports.mesos, node_ports.mesos),
         (Kind::Marathon, ports.marathon, node_ports.marathon),
         (Kind::ZooKeeper, ports.zookeeper, node_ports.zookeeper),
-    ] {
+    ];
+    for (kind, port, node_port) in always.into_iter().chain(apps) {
         let proxy = Proxy {
             component: component_of(kind),
             kind,
@@ -47,6 +53,7 @@ pub fn component_of(kind: Kind) -> Component {
         Kind::Mesos => Component::MesosProxy,
         Kind::Marathon => Component::MarathonProxy,
         Kind::ZooKeeper => Component::ZkProxy,
+        Kind::Apps => Component::AppsProxy,
     }
 }
 
@@ -89,15 +96,18 @@ impl Proxy {
     }
 
     fn service(&self, inputs: &Inputs<'_>, metadata: &ObjectMeta) -> Service {
-        let settings = &inputs.cloud.spec.proxies.service;
-        let annotations = (!settings.annotations.is_empty()).then(|| settings.annotations.clone());
+        let spec = &inputs.cloud.spec.proxies;
+        let (type_, annotations, from) = match self.apps(inputs) {
+            Some(apps) => (apps.service.type_, &apps.service.annotations, &apps.from),
+            None => (spec.service.type_, &spec.service.annotations, &spec.from),
+        };
+        let annotations = (!annotations.is_empty()).then(|| annotations.clone());
         // With any other policy connections come from a node's address, so that NetworkPolicies cannot distinguish the clients.
-        let distinguishes_clients =
-            settings.type_ != ServiceType::ClusterIP && !inputs.cloud.spec.proxies.from.is_empty();
+        let distinguishes_clients = type_ != ServiceType::ClusterIP && !from.is_empty();
         object(json!({
             "metadata": ObjectMeta { annotations, ..metadata.clone() },
             "spec": {
-                "type": settings.type_,
+                "type": type_,
                 "externalTrafficPolicy": distinguishes_clients.then_some("Local"),
                 // A deleted Service is recreated at the address that clients know.
                 "clusterIP": inputs.addresses.get(&self.name(inputs)).map(|address| &address.ip),
@@ -115,8 +125,11 @@ impl Proxy {
 
     /// Admits the cloud's clients, and its tasks, which may control it.
     fn network_policy(&self, inputs: &Inputs<'_>) -> NetworkPolicy {
+        if let Some(spec) = self.apps(inputs) {
+            return network::policy(inputs, self.component, &apps::admitted(inputs, spec));
+        }
         let served = port(self.kind.port());
-        let ports = [served.clone(), port(ADMIN_PORT), port(AGENT_PORT)];
+        let ports = [served.clone(), port(ADMIN_PORT), port(PROXY_AGENT_PORT)];
         let served = [served];
         let mut admitted = vec![
             admit(network::clients(inputs), &ports),
@@ -158,7 +171,7 @@ pub fn config(inputs: &Inputs<'_>, kind: Kind) -> Option<ProxyConfig> {
     let leaders = inputs.leaders;
     let (component, leader, path) = match kind {
         Kind::Mesos => (Component::Master, &leaders.mesos, Some(&spec.masters.zk_path)),
-        Kind::Marathon => (
+        Kind::Marathon | Kind::Apps => (
             Component::Marathon,
             &leaders.marathon,
             Some(&spec.marathon.zk_path),
@@ -169,7 +182,15 @@ pub fn config(inputs: &Inputs<'_>, kind: Kind) -> Option<ProxyConfig> {
         let address = inputs.addresses.get(&id.member(component, ordinal))?;
         Some(Server {
             name: format!("{}-{ordinal}", component.suffix()),
-            address: format!("{}:{}", address.ip, kind.port()),
+            address: format!(
+                "{}:{}",
+                address.ip,
+                if kind == Kind::Apps {
+                    MARATHON_PORT
+                } else {
+                    kind.port()
+                }
+            ),
         })
     };
     let members = 0..inputs.cloud.size(component).members;
@@ -183,14 +204,15 @@ pub fn config(inputs: &Inputs<'_>, kind: Kind) -> Option<ProxyConfig> {
         let service = inputs.addresses.get(&id.member(Component::ZooKeeper, n))?;
         Some(format!("{}:{ZOOKEEPER_PORT}", service.ip))
     });
-    Some(haproxy::config(
+    let config = haproxy::config(
         kind,
         &servers?,
         leader,
         following(inputs, ensemble.collect(), path),
         Access::of(&spec.proxies),
         None,
-    ))
+    );
+    Some(apps::complete(inputs, config, None))
 }
 
 /// Where the members elect: below `path` in this ensemble. ZooKeeper's own proxy has no path.

@@ -2,6 +2,8 @@
 
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use mesoscloud_common::cloud::component::Component;
+use mesoscloud_common::cloud::names::PROXY_AGENT_PORT;
+use mesoscloud_crds::spec::AppsProxy;
 use mesoscloud_sidecars::haproxy::{self, ADMIN_PORT, CERTIFICATE_VARIABLE, Kind, RUN_DIR, USERS_VARIABLE};
 use serde_json::{Value, json};
 
@@ -9,8 +11,6 @@ use crate::objects::inputs::Inputs;
 use crate::objects::pod::{self, PATIENT, PROMPT, Pace, http};
 use crate::objects::update::OPERATOR_IMAGE;
 
-/// Port of the agent's health endpoints and metrics.
-pub const AGENT_PORT: i32 = 9102;
 /// A start takes a second, or longer if the operator has not written the configuration yet.
 const START: Pace = Pace {
     period: 1,
@@ -40,7 +40,7 @@ struct Secret<'a> {
     variable: Option<&'static str>,
 }
 
-/// One of the three proxies.
+/// One of the proxies.
 pub struct Proxy {
     pub component: Component,
     pub kind: Kind,
@@ -54,6 +54,12 @@ impl Proxy {
     /// Name of each of its objects.
     pub fn name(&self, inputs: &Inputs<'_>) -> String {
         inputs.cloud.id.object(self.component)
+    }
+
+    /// Its own settings, if it is the apps proxy.
+    pub fn apps<'a>(&self, inputs: &Inputs<'a>) -> Option<&'a AppsProxy> {
+        let apps = inputs.cloud.spec.proxies.apps.as_deref();
+        apps.filter(|_| self.kind == Kind::Apps)
     }
 
     /// HAProxy, and its agent.
@@ -73,7 +79,16 @@ impl Proxy {
                 "tolerationSeconds": DEAD_NODE_SECONDS,
             })
         });
+        let is_for_apps = self.kind == Kind::Apps;
+        let mut agent_resources = pod::sidecar_resources();
+        if is_for_apps {
+            // It reads all apps at once.
+            agent_resources["limits"]["memory"] = json!("192Mi");
+        }
+        // Service ports can be below 1024. The Pod Security Standard `restricted` allows this setting.
+        let low_ports = json!({"sysctls": [{"name": "net.ipv4.ip_unprivileged_port_start", "value": "0"}]});
         let template = json!({"spec": {
+            "securityContext": is_for_apps.then_some(low_ports),
             "tolerations": dead_node,
             "serviceAccountName": name,
             "terminationGracePeriodSeconds": PRE_STOP_SECONDS + GRACE_SECONDS,
@@ -85,8 +100,8 @@ impl Proxy {
                     of_secrets(|Secret { role, .. }| json!([format!("--{role}"), format!("{SECRETS_DIR}/{role}")])),
                 ],
                 "restartPolicy": "Always",
-                "ports": [{"name": "agent", "containerPort": AGENT_PORT}],
-                "resources": pod::sidecar_resources(),
+                "ports": [{"name": "agent", "containerPort": PROXY_AGENT_PORT}],
+                "resources": agent_resources,
                 "volumeMounts": [
                     {"name": "run", "mountPath": RUN_DIR},
                     {"name": "token", "mountPath": TOKEN_DIR, "readOnly": true},
@@ -94,8 +109,8 @@ impl Proxy {
                         json!({"name": role, "mountPath": format!("{SECRETS_DIR}/{role}"), "readOnly": true})
                     }),
                 ],
-                "startupProbe": http("/startupz", AGENT_PORT, START),
-                "livenessProbe": http("/livez", AGENT_PORT, PATIENT),
+                "startupProbe": http("/startupz", PROXY_AGENT_PORT, START),
+                "livenessProbe": http("/livez", PROXY_AGENT_PORT, PATIENT),
             }],
             "containers": [{
                 "name": "haproxy",
@@ -113,7 +128,7 @@ impl Proxy {
                 "resources": spec.resources,
                 "volumeMounts": [{"name": "run", "mountPath": RUN_DIR}, {"name": "tmp", "mountPath": "/tmp"}],
                 // The agent reports when HAProxy knows the state of each server. After that it serves with or without the agent.
-                "startupProbe": http("/readyz", AGENT_PORT, START),
+                "startupProbe": http("/readyz", PROXY_AGENT_PORT, START),
                 // Not on its main port: there, each probe would be a client of ZooKeeper.
                 "readinessProbe": http("/", ADMIN_PORT, PROMPT),
                 "livenessProbe": http("/", ADMIN_PORT, PATIENT),
@@ -148,8 +163,11 @@ impl Proxy {
         let spec = &inputs.cloud.spec.proxies;
         let external = inputs.cloud.spec.external.as_ref();
         let login = external.and_then(|estate| estate.credentials_secret.as_ref());
-        let users = spec.users.as_ref().map(|secret| &secret.name);
-        let certificate = spec.certificate.as_ref().map(|secret| &secret.name);
+        // Apps have their own users and certificates.
+        let [users, certificate] = [&spec.users, &spec.certificate].map(|secret| {
+            let secret = secret.as_ref().filter(|_| self.kind != Kind::Apps);
+            secret.map(|secret| &secret.name)
+        });
         let secrets = [
             ("users", Some(USERS_VARIABLE), users),
             ("certificate", Some(CERTIFICATE_VARIABLE), certificate),

@@ -27,7 +27,7 @@ pub fn build(inputs: &Inputs<'_>, resources: &mut Resources) {
     }
 }
 
-/// Admits masters and frameworks to the slaves, and health checks, other tasks, the cloud's clients and masters to the tasks: a task
+/// Admits masters and frameworks to the slaves, and health checks, other tasks, the cloud's clients, the apps proxy and masters to the tasks: a task
 /// may be a framework.
 fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
     let HostPorts { base: slave, tasks } = HostPorts::default();
@@ -38,6 +38,10 @@ fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
         admit(masters(), &[ports(tasks)]),
         admit(inputs.slaves.clone(), &[ports(tasks)]),
         admit(network::clients(inputs), &[ports(tasks)]),
+        admit(
+            network::components(inputs, &[Component::AppsProxy]),
+            &[ports(tasks)],
+        ),
     ];
     network::policy(inputs, COMPONENT, &admitted)
 }

@@ -78,6 +78,7 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
             {"name": "MESOSCLOUD_NODE_IP", "valueFrom": field("status.podIP")},
             {"name": "MESOSCLOUD_RUN_DIR", "value": RUN_DIR},
             {"name": "MESOSCLOUD_DOCKER_SOCKET", "value": engine.socket},
+            spec.cluster_dns.then(|| json!({"name": "MESOSCLOUD_CLUSTER_DNS", "value": "true"})),
             match &spec.hostname {
                 Some(hostname) => json!({"name": "MESOSCLOUD_HOSTNAME", "value": hostname}),
                 None if is_on_host => Value::Null,

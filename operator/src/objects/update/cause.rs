@@ -33,10 +33,10 @@ pub fn cause_hash(cloud: &ValidatedCloud, component: Component, docker_client: b
             }
             Engine::Pod => (relevant_fields(&spec.slaves, &["perNode"]), Value::Null),
         },
-        Component::MesosProxy | Component::MarathonProxy | Component::ZkProxy => {
+        Component::MesosProxy | Component::MarathonProxy | Component::ZkProxy | Component::AppsProxy => {
             let external = spec.external.as_ref();
             let login = external.and_then(|estate| estate.credentials_secret.as_ref());
-            let irrelevant = ["replicas", "service", "holdTimeout", "from"];
+            let irrelevant = ["replicas", "service", "holdTimeout", "from", "apps"];
             (relevant_fields(&spec.proxies, &irrelevant), json!(login))
         }
     };
@@ -68,7 +68,12 @@ mod tests {
     #[test]
     fn a_newer_operator_finds_the_same_cause() {
         let stored: Value = serde_json::from_str(include_str!("stored-0.1.0.json")).unwrap();
-        let hashes = Component::ALL.map(|component| hash(stored.clone(), component));
+        let released = Component::ALL
+            .into_iter()
+            .filter(|component| *component != Component::AppsProxy);
+        let hashes: Vec<_> = released
+            .map(|component| hash(stored.clone(), component))
+            .collect();
         let released = [
             "0cec87f848",
             "e4550d3c74",

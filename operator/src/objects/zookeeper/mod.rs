@@ -104,6 +104,7 @@ fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
         Component::MesosProxy,
         Component::MarathonProxy,
         Component::ZkProxy,
+        Component::AppsProxy,
     ];
     let client = [port(ZOOKEEPER_PORT)];
     let peer = [port(ZOOKEEPER_PEER_PORT), port(ZOOKEEPER_ELECTION_PORT)];

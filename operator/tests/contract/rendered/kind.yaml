@@ -54,6 +54,12 @@ spec:
           app.kubernetes.io/instance: cloud
           app.kubernetes.io/managed-by: mesoscloud-operator
           app.kubernetes.io/name: mesoscloud
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/component: apps-proxy
+          app.kubernetes.io/instance: cloud
+          app.kubernetes.io/managed-by: mesoscloud-operator
+          app.kubernetes.io/name: cloud-apps-proxy
     ports:
     - port: 2181
       protocol: TCP
@@ -208,6 +214,12 @@ spec:
           app.kubernetes.io/instance: cloud
           app.kubernetes.io/managed-by: mesoscloud-operator
           app.kubernetes.io/name: mesoscloud
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/component: apps-proxy
+          app.kubernetes.io/instance: cloud
+          app.kubernetes.io/managed-by: mesoscloud-operator
+          app.kubernetes.io/name: cloud-apps-proxy
     ports:
     - port: 8080
       protocol: TCP
@@ -344,6 +356,63 @@ spec:
   policyTypes:
   - Ingress
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    app.kubernetes.io/component: apps-proxy
+    app.kubernetes.io/instance: cloud
+    app.kubernetes.io/managed-by: mesoscloud-operator
+    app.kubernetes.io/name: cloud-apps-proxy
+  name: cloud-apps-proxy
+  namespace: mesoscloud
+spec:
+  ingress:
+  - ports:
+    - endPort: 9100
+      port: 1
+      protocol: TCP
+    - endPort: 65535
+      port: 9104
+      protocol: TCP
+  - from:
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/component: slave
+          app.kubernetes.io/instance: cloud
+          app.kubernetes.io/managed-by: mesoscloud-operator
+          app.kubernetes.io/name: mesoscloud
+    ports:
+    - endPort: 9100
+      port: 1
+      protocol: TCP
+    - endPort: 65535
+      port: 9104
+      protocol: TCP
+  - ports:
+    - port: 9101
+      protocol: TCP
+    - port: 9102
+      protocol: TCP
+  - from:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: mesoscloud-system
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: mesoscloud-operator
+    ports:
+    - port: 9102
+      protocol: TCP
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/component: apps-proxy
+      app.kubernetes.io/instance: cloud
+      app.kubernetes.io/managed-by: mesoscloud-operator
+      app.kubernetes.io/name: cloud-apps-proxy
+  policyTypes:
+  - Ingress
+---
 apiVersion: v1
 automountServiceAccountToken: false
 kind: ServiceAccount
@@ -378,6 +447,18 @@ metadata:
     app.kubernetes.io/managed-by: mesoscloud-operator
     app.kubernetes.io/name: mesoscloud
   name: cloud-zk-proxy
+  namespace: mesoscloud
+---
+apiVersion: v1
+automountServiceAccountToken: false
+kind: ServiceAccount
+metadata:
+  labels:
+    app.kubernetes.io/component: apps-proxy
+    app.kubernetes.io/instance: cloud
+    app.kubernetes.io/managed-by: mesoscloud-operator
+    app.kubernetes.io/name: cloud-apps-proxy
+  name: cloud-apps-proxy
   namespace: mesoscloud
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -447,6 +528,28 @@ rules:
   - watch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  labels:
+    app.kubernetes.io/component: apps-proxy
+    app.kubernetes.io/instance: cloud
+    app.kubernetes.io/managed-by: mesoscloud-operator
+    app.kubernetes.io/name: cloud-apps-proxy
+  name: cloud-apps-proxy
+  namespace: mesoscloud
+rules:
+- apiGroups:
+  - ''
+  resourceNames:
+  - cloud-apps-proxy
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - list
+  - watch
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   labels:
@@ -501,6 +604,25 @@ roleRef:
 subjects:
 - kind: ServiceAccount
   name: cloud-zk-proxy
+  namespace: mesoscloud
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/component: apps-proxy
+    app.kubernetes.io/instance: cloud
+    app.kubernetes.io/managed-by: mesoscloud-operator
+    app.kubernetes.io/name: cloud-apps-proxy
+  name: cloud-apps-proxy
+  namespace: mesoscloud
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: cloud-apps-proxy
+subjects:
+- kind: ServiceAccount
+  name: cloud-apps-proxy
   namespace: mesoscloud
 ---
 apiVersion: v1
@@ -903,14 +1025,38 @@ spec:
     app.kubernetes.io/name: mesoscloud
   type: NodePort
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: apps-proxy
+    app.kubernetes.io/instance: cloud
+    app.kubernetes.io/managed-by: mesoscloud-operator
+    app.kubernetes.io/name: cloud-apps-proxy
+  name: cloud-apps-proxy
+  namespace: mesoscloud
+spec:
+  ports:
+  - name: apps-proxy
+    nodePort: 30880
+    port: 80
+    protocol: TCP
+    targetPort: 9104
+  selector:
+    app.kubernetes.io/component: apps-proxy
+    app.kubernetes.io/instance: cloud
+    app.kubernetes.io/managed-by: mesoscloud-operator
+    app.kubernetes.io/name: cloud-apps-proxy
+  type: NodePort
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   annotations:
-    mesoscloud.io/cause-hash: fb734f7106
+    mesoscloud.io/cause-hash: 12b807fba8
     mesoscloud.io/members: '1'
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 559c9b0f53
+    mesoscloud.io/template-hash: 20bfae1627
   labels:
     app.kubernetes.io/component: mesos-proxy
     app.kubernetes.io/instance: cloud
@@ -1013,7 +1159,7 @@ spec:
           limits:
             memory: 256Mi
           requests:
-            cpu: 50m
+            cpu: 20m
             memory: 32Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -1145,10 +1291,10 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   annotations:
-    mesoscloud.io/cause-hash: fb734f7106
+    mesoscloud.io/cause-hash: 12b807fba8
     mesoscloud.io/members: '1'
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 66e0c5f884
+    mesoscloud.io/template-hash: 4155a94cdd
   labels:
     app.kubernetes.io/component: marathon-proxy
     app.kubernetes.io/instance: cloud
@@ -1251,7 +1397,7 @@ spec:
           limits:
             memory: 256Mi
           requests:
-            cpu: 50m
+            cpu: 20m
             memory: 32Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -1383,10 +1529,10 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   annotations:
-    mesoscloud.io/cause-hash: fb734f7106
+    mesoscloud.io/cause-hash: 12b807fba8
     mesoscloud.io/members: '1'
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 5d6e34a1df
+    mesoscloud.io/template-hash: 1d47b3f6f8
   labels:
     app.kubernetes.io/component: zk-proxy
     app.kubernetes.io/instance: cloud
@@ -1489,7 +1635,7 @@ spec:
           limits:
             memory: 256Mi
           requests:
-            cpu: 50m
+            cpu: 20m
             memory: 32Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -1589,6 +1735,247 @@ spec:
             app.kubernetes.io/instance: cloud
             app.kubernetes.io/managed-by: mesoscloud-operator
             app.kubernetes.io/name: mesoscloud
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      volumes:
+      - emptyDir:
+          medium: Memory
+          sizeLimit: 16Mi
+        name: run
+      - emptyDir: {}
+        name: tmp
+      - name: token
+        projected:
+          sources:
+          - serviceAccountToken:
+              expirationSeconds: 3600
+              path: token
+          - downwardAPI:
+              items:
+              - fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+                path: namespace
+          - configMap:
+              items:
+              - key: ca.crt
+                path: ca.crt
+              name: kube-root-ca.crt
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  annotations:
+    mesoscloud.io/cause-hash: 12b807fba8
+    mesoscloud.io/members: '1'
+    mesoscloud.io/sidecar-image: mesoscloud-operator
+    mesoscloud.io/template-hash: 03448e73b4
+  labels:
+    app.kubernetes.io/component: apps-proxy
+    app.kubernetes.io/instance: cloud
+    app.kubernetes.io/managed-by: mesoscloud-operator
+    app.kubernetes.io/name: cloud-apps-proxy
+  name: cloud-apps-proxy
+  namespace: mesoscloud
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: apps-proxy
+      app.kubernetes.io/instance: cloud
+      app.kubernetes.io/managed-by: mesoscloud-operator
+      app.kubernetes.io/name: cloud-apps-proxy
+  strategy:
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+    type: RollingUpdate
+  template:
+    metadata:
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
+      labels:
+        app.kubernetes.io/component: apps-proxy
+        app.kubernetes.io/instance: cloud
+        app.kubernetes.io/managed-by: mesoscloud-operator
+        app.kubernetes.io/name: cloud-apps-proxy
+    spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: apps-proxy
+                  app.kubernetes.io/instance: cloud
+                  app.kubernetes.io/managed-by: mesoscloud-operator
+                  app.kubernetes.io/name: cloud-apps-proxy
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+      automountServiceAccountToken: false
+      containers:
+      - command:
+        - sh
+        - -c
+        - |-
+          listeners=/run/haproxy/listeners.sock
+          trap 'asked=1; rm -f "$listeners"; kill -s USR1 $!' USR1
+          trap 'asked=1; rm -f "$listeners"; kill -s TERM $!' TERM
+          for start in 1 2 3 4 5; do
+              haproxy -x "$listeners" "$@" &
+              [ -z "$asked" ] || kill -s TERM $!
+              while
+                  wait $!
+                  code=$?
+                  kill -s 0 $! 2>/dev/null
+              do :; done
+              [ -z "$asked" ] && [ "$code" -ne 1 ] || break
+              echo "HAProxy ended (exit code $code), starts so far: $start" >&2
+          done
+          [ -n "$asked" ] || [ "$code" -ne 0 ] || code=1
+          exit "$code"
+        - haproxy
+        - -W
+        - -db
+        - -S
+        - /run/haproxy/master.sock,mode,600
+        - -f
+        - /run/haproxy/haproxy.cfg
+        image: haproxy:3.0.11
+        lifecycle:
+          preStop:
+            exec:
+              command:
+              - sleep
+              - '10'
+        livenessProbe:
+          failureThreshold: 6
+          httpGet:
+            path: /
+            port: 9101
+          periodSeconds: 10
+          timeoutSeconds: 5
+        name: haproxy
+        ports:
+        - containerPort: 9104
+          name: proxy
+        - containerPort: 9101
+          name: metrics
+        readinessProbe:
+          failureThreshold: 2
+          httpGet:
+            path: /
+            port: 9101
+          periodSeconds: 2
+          timeoutSeconds: 4
+        resources:
+          limits:
+            memory: 256Mi
+          requests:
+            cpu: 20m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 600
+          httpGet:
+            path: /readyz
+            port: 9102
+          periodSeconds: 1
+          timeoutSeconds: 2
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /run/haproxy
+          name: run
+        - mountPath: /tmp
+          name: tmp
+      dnsConfig:
+        options:
+        - name: ndots
+          value: '1'
+      enableServiceLinks: false
+      initContainers:
+      - args:
+        - proxy-agent
+        - --namespace
+        - mesoscloud
+        - --config-map
+        - cloud-apps-proxy
+        image: mesoscloud-operator
+        livenessProbe:
+          failureThreshold: 6
+          httpGet:
+            path: /livez
+            port: 9102
+          periodSeconds: 10
+          timeoutSeconds: 5
+        name: proxy-agent
+        ports:
+        - containerPort: 9102
+          name: agent
+        resources:
+          limits:
+            memory: 192Mi
+          requests:
+            cpu: 10m
+            memory: 16Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 600
+          httpGet:
+            path: /startupz
+            port: 9102
+          periodSeconds: 1
+          timeoutSeconds: 2
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /run/haproxy
+          name: run
+        - mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+          name: token
+          readOnly: true
+      nodeSelector:
+        kubernetes.io/os: linux
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+        sysctls:
+        - name: net.ipv4.ip_unprivileged_port_start
+          value: '0'
+      serviceAccountName: cloud-apps-proxy
+      terminationGracePeriodSeconds: 40
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 5
+      - effect: NoExecute
+        key: node.kubernetes.io/not-ready
+        operator: Exists
+        tolerationSeconds: 5
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/component: apps-proxy
+            app.kubernetes.io/instance: cloud
+            app.kubernetes.io/managed-by: mesoscloud-operator
+            app.kubernetes.io/name: cloud-apps-proxy
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway

@@ -59,7 +59,7 @@ impl Fake {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let prefix = match kind {
             Kind::Mesos => "master",
-            Kind::Marathon => "marathon",
+            Kind::Marathon | Kind::Apps => "marathon",
             Kind::ZooKeeper => "zk",
         };
         let mut fake = Self {
@@ -197,7 +197,7 @@ impl Connection {
         // An error means that the other side has closed the connection, which is no fault.
         let _ = match self.kind {
             Kind::ZooKeeper => self.zookeeper().await,
-            Kind::Mesos | Kind::Marathon => self.http().await,
+            Kind::Mesos | Kind::Marathon | Kind::Apps => self.http().await,
         };
     }
 

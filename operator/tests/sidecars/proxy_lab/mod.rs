@@ -5,6 +5,7 @@ pub mod fakes;
 mod http;
 pub mod program;
 
+use std::collections::BTreeMap;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
@@ -152,6 +153,7 @@ impl Lab {
             state: config.state,
             certificate: None,
             login: Login::default(),
+            files: BTreeMap::new(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Decides which addresses outside the cluster the operator connects to. They come from users, or from a ZooKeeper that is not ours, so
+//! Decides which addresses outside the cluster the operator and its proxies connect to. They come from users, or from a ZooKeeper that is not ours, so
 //! the operator's own configuration has to allow them.
 
 use std::fmt::{Display, Formatter, Result as Written};
@@ -6,9 +6,10 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::str::FromStr;
 
 use ipnet::Ipv4Net;
+use serde::{Deserialize, Serialize};
 
 /// The networks that external estates may be in. Without any, external estates are disabled.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Networks(Vec<Ipv4Net>);
 
 impl Networks {
@@ -33,7 +34,7 @@ impl FromStr for Networks {
 }
 
 /// The networks of the cluster itself.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cluster {
     /// Those of its pods.
     pub pods: Vec<Ipv4Net>,

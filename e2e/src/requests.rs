@@ -1,0 +1,64 @@
+//! Clients of an app's Service, on the node.
+
+use k8s_openapi::api::core::v1::Service;
+
+use crate::wait::eventually;
+use crate::{Context as _, Fixture, Result, SAMPLE_NAMESPACE, node};
+
+/// The clients run while this file exists on the node, and append the status of each response to it.
+const LOG: &str = "/tmp/e2e-requests";
+/// Two clients of the address `$0` that write to `$1`: one keeps its connection, and one opens a new one for each request.
+const CLIENTS: &str = r#"
+    : >"$1"
+    for header in "Connection: keep-alive" "Connection: close"; do
+        while [ -e "$1" ]; do
+            curl -s -m 20 --rate 20/s -H "$header" -o /dev/null -w '%{http_code} %{errormsg}\n' "http://$0/?[1-100]"
+        done >>"$1" 2>&1 </dev/null &
+    done >/dev/null 2>&1"#;
+
+/// Clients that send GET requests until they are ended.
+pub struct Requests(());
+
+impl Requests {
+    /// Starts clients of the first port of this Service of the sample cloud's namespace, when that responds.
+    pub async fn start(fixture: &Fixture, service: &str) -> Result<Self> {
+        let service = fixture
+            .cluster
+            .api::<Service>(SAMPLE_NAMESPACE)
+            .get(service)
+            .await?;
+        let spec = service.spec.context("a Service has a spec")?;
+        let port = spec.ports.context("it has ports")?[0].port;
+        let address = format!("{}:{port}", spec.cluster_ip.context("it has an address")?);
+        eventually("the Service responds", async || {
+            let response = node::curl(&format!("http://{address}/")).await;
+            Ok(response.map_err(|error| error.to_string()))
+        })
+        .await?;
+        fixture.defer(async { node::run(&["rm", "-f", LOG], "").await.map(drop) });
+        node::run(&["sh", "-c", CLIENTS, &address, LOG], "").await?;
+        Ok(Self(()))
+    }
+
+    /// Waits for some more responses, and fails the test if any request has failed so far.
+    pub async fn assert_none_failed(&self, during: &str) -> Result {
+        let log = async || node::run(&["cat", LOG], "").await;
+        // Each client writes its results in blocks of a hundred.
+        let needed = log().await?.lines().count() + 200;
+        let log = eventually("the clients go on", async || {
+            let log = log().await?;
+            Ok(Some(log)
+                .filter(|log| log.lines().count() >= needed)
+                .ok_or_else(String::new))
+        })
+        .await?;
+        let failures: Vec<_> = log.lines().filter(|line| !line.starts_with("200")).collect();
+        println!(
+            "{during}: {} of {} requests have failed so far",
+            failures.len(),
+            log.lines().count()
+        );
+        assert!(failures.is_empty(), "{during}: {failures:?}");
+        Ok(())
+    }
+}

@@ -1,0 +1,198 @@
+//! What is known of Marathon's apps. Reading one app costs the same however many others there are, unless its claims have changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use mesoscloud_common::app::ports::Declared;
+use mesoscloud_common::cloud::hash::content_hash;
+use mesoscloud_common::http::Error;
+use mesoscloud_common::reach::admit;
+use tokio::net::TcpSocket;
+
+use super::claims::{Claims, MOST_PORTS, is_app_id, quoted};
+use super::layout::{Claimant, Layout};
+use super::marathon::Marathon;
+use super::resolver::Resolver;
+use super::servers::Task;
+use super::shown::{ShownApp, Verdict};
+use crate::haproxy::AppsSettings;
+
+/// What has been read from Marathon.
+#[derive(Debug)]
+pub struct Update {
+    /// The new layout, unless it is certainly unchanged. An app that it lacks has no tasks.
+    pub layout: Option<Layout>,
+    /// The tasks of the apps that were read, by id.
+    pub tasks: BTreeMap<String, Tasks>,
+}
+
+/// The tasks of an app that run.
+#[derive(Debug, Default)]
+pub struct Tasks {
+    pub all: Vec<Task>,
+    /// Why one of them cannot be reached.
+    pub refusal: Option<String>,
+}
+
+/// The apps. It outlives the connections to Marathon.
+#[derive(Default)]
+pub struct Catalog {
+    apps: BTreeMap<String, Claimant>,
+    /// The apps whose first version was requested.
+    dated: BTreeSet<String>,
+    /// The apps that have to be polled, because a readiness check is under way.
+    pub unready: BTreeSet<String>,
+    resolver: Resolver,
+}
+
+impl Catalog {
+    /// Reads all apps.
+    pub async fn read_all(&mut self, marathon: &Marathon, settings: &AppsSettings) -> Result<Update, Error> {
+        let (mut apps, mut ids) = (Vec::new(), BTreeSet::new());
+        for app in marathon.apps().await? {
+            ids.insert(app.as_ref().map_or_else(String::clone, |app| app.id.clone()));
+            apps.extend(app.ok().filter(|app| is_app_id(&app.id)));
+        }
+        self.apps.retain(|id, _| ids.contains(id));
+        self.dated.retain(|id| ids.contains(id));
+        self.unready.clear();
+        let hosts = hosts(&apps);
+        self.resolver.retain(&hosts);
+        self.resolver.resolve(&hosts).await;
+        let (_, tasks) = self.note(&apps, settings);
+        let layout = Some(self.layout(marathon).await?);
+        Ok(Update { layout, tasks })
+    }
+
+    /// Reads these apps.
+    pub async fn read(
+        &mut self,
+        ids: &BTreeSet<String>,
+        marathon: &Marathon,
+        settings: &AppsSettings,
+    ) -> Result<Update, Error> {
+        let mut apps = Vec::new();
+        for id in ids.iter().filter(|id| is_app_id(id)) {
+            match marathon.app(id).await? {
+                Some(app) => apps.push(app),
+                // Only the list of all apps proves that one is gone.
+                None if self.apps.contains_key(id) => return self.read_all(marathon, settings).await,
+                None => {}
+            }
+        }
+        self.resolver.resolve(&hosts(&apps)).await;
+        let (have_claims_changed, tasks) = self.note(&apps, settings);
+        let mut layout = None;
+        if have_claims_changed {
+            layout = Some(self.layout(marathon).await?);
+        }
+        Ok(Update { layout, tasks })
+    }
+
+    /// Records the claims of these apps. Returns whether any have changed, and the tasks.
+    fn note(&mut self, apps: &[ShownApp], settings: &AppsSettings) -> (bool, BTreeMap<String, Tasks>) {
+        let (mut have_changed, mut tasks) = (false, BTreeMap::new());
+        for app in apps {
+            let claims = Claims::of(app, &settings.domain);
+            let known = self.apps.entry(app.id.clone()).or_insert_with(|| Claimant {
+                since: app.version.clone(),
+                claims: Claims::default(),
+            });
+            have_changed |= known.claims != claims;
+            known.claims = claims;
+            if app.awaits_readiness() {
+                self.unready.insert(app.id.clone());
+            } else {
+                self.unready.remove(&app.id);
+            }
+            tasks.insert(app.id.clone(), self.tasks(app, settings));
+        }
+        (have_changed, tasks)
+    }
+
+    /// An app's version changes with each update, so the history of rivals is requested: a proxy that starts has to decide as the others.
+    async fn layout(&mut self, marathon: &Marathon) -> Result<Layout, Error> {
+        loop {
+            let layout = Layout::of(&self.apps, can_listen);
+            let undated: Vec<_> = layout.rivals.difference(&self.dated).cloned().collect();
+            if undated.is_empty() {
+                return Ok(layout);
+            }
+            for id in undated {
+                let first = marathon.first_version(&id).await?;
+                if let Some((app, first)) = self.apps.get_mut(&id).zip(first) {
+                    app.since = first.min(app.since.clone());
+                }
+                self.dated.insert(id);
+            }
+        }
+    }
+
+    fn tasks(&self, app: &ShownApp, settings: &AppsSettings) -> Tasks {
+        let (ports, mut tasks) = (ports(app), Tasks::default());
+        for task in &app.tasks {
+            let verdict = app.verdict(task);
+            if verdict == Verdict::Unfit {
+                continue;
+            }
+            let address = |endpoint: Option<(&str, u16)>| {
+                let (host, port) = endpoint?;
+                let address = reachable(self.resolver.address(host), port, settings);
+                let refusal =
+                    |why| tasks.refusal = Some(format!("the host {} of a task {why}", quoted(host)));
+                address.map_err(refusal).ok()
+            };
+            let addresses: Vec<_> = task.endpoints(&ports).into_iter().map(address).collect();
+            if addresses.iter().any(Option::is_some) {
+                let key = content_hash(&task.id);
+                tasks.all.push(Task {
+                    key,
+                    verdict,
+                    addresses,
+                });
+            }
+        }
+        tasks
+    }
+}
+
+fn ports(app: &ShownApp) -> Vec<Declared> {
+    app.fields.declared().take(MOST_PORTS).collect()
+}
+
+/// The hosts of all tasks of these apps.
+fn hosts(apps: &[ShownApp]) -> BTreeSet<&str> {
+    let mut hosts = BTreeSet::new();
+    for app in apps {
+        let ports = ports(app);
+        let endpoints = app.tasks.iter().flat_map(|task| task.endpoints(&ports));
+        hosts.extend(endpoints.flatten().map(|(host, _)| host));
+    }
+    hosts
+}
+
+/// The address of a task, if the proxy may connect to it; otherwise why not.
+fn reachable(
+    host: Option<Ipv4Addr>,
+    port: u16,
+    settings: &AppsSettings,
+) -> Result<SocketAddrV4, &'static str> {
+    let address = SocketAddrV4::new(host.ok_or("cannot be resolved to an IPv4 address")?, port);
+    if let Some((networks, cluster)) = &settings.reach {
+        admit(address.into(), networks, cluster)?;
+    }
+    Ok(address)
+}
+
+/// Whether HAProxy can listen on a port; otherwise it would reject the configuration of all apps. With its own options, a port that HAProxy
+/// already has counts as free.
+fn can_listen(port: u16) -> bool {
+    let Ok(socket) = TcpSocket::new_v4() else {
+        // The agent has too many open files, which says nothing about the port.
+        return true;
+    };
+    let shared = socket.set_reuseaddr(true).and(socket.set_reuseport(true));
+    shared
+        .and_then(|()| socket.bind((Ipv4Addr::UNSPECIFIED, port).into()))
+        .is_ok()
+}
