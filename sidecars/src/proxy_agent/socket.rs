@@ -204,11 +204,11 @@ impl Sockets {
 
 /// Joins commands to lines that fit into HAProxy's buffer of 16 KiB.
 fn lines(commands: &[String]) -> Vec<String> {
-    const LONGEST: usize = 12_000;
+    const LONGEST_LINE_BYTES: usize = 12_000;
     let mut lines = Vec::<String>::new();
     for command in commands {
         match lines.last_mut() {
-            Some(line) if line.len() + command.len() < LONGEST => line.extend([";", command]),
+            Some(line) if line.len() + command.len() < LONGEST_LINE_BYTES => line.extend([";", command]),
             _ => lines.push(command.clone()),
         }
     }

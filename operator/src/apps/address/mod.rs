@@ -30,7 +30,7 @@ use crate::runtime::pages::read_object;
 use crate::runtime::store::Watched;
 
 /// Longest time in which a pass changes Services. The rest follows in the next one.
-const LONGEST: Duration = Duration::from_secs(10);
+const LONGEST_SERVICE_CHANGES: Duration = Duration::from_secs(10);
 /// Most events that a pass publishes about apps without a MarathonApp.
 const MOST_WARNINGS: usize = 10;
 
@@ -75,7 +75,7 @@ impl Addresses<'_> {
         };
         let mut is_waiting = has_proxy && routes.is_none();
         for app in declared {
-            if begun.elapsed() > LONGEST {
+            if begun.elapsed() > LONGEST_SERVICE_CHANGES {
                 return result.map(|()| true);
             }
             let proxy = match &routes {

@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(6);
 /// Most agents that are asked in one pass.
 const MOST_ATTEMPTS: usize = 2;
 /// Longest response in bytes that is parsed. Users can run their own pods with the proxy's labels.
-const LONGEST: usize = 8 << 20;
+const LONGEST_RESPONSE_BYTES: usize = 8 << 20;
 
 /// The routes, according to the first pod of the proxy that responds.
 pub async fn routes(client: &Client, cloud: &MesosCloud) -> kube::Result<Option<Routes>> {
@@ -40,7 +40,7 @@ pub async fn routes(client: &Client, cloud: &MesosCloud) -> kube::Result<Option<
     for agent in agents.into_iter().take(MOST_ATTEMPTS) {
         let read = async {
             let text = timeout(TIMEOUT, http::get(agent, ROUTES_PATH)).await??;
-            if text.len() > LONGEST {
+            if text.len() > LONGEST_RESPONSE_BYTES {
                 return Err("the response is too long".into());
             }
             Ok::<Routes, http::Error>(message::read(&text)?)

@@ -10,7 +10,7 @@ pub const MOST_PORTS: usize = 64;
 /// Most combinations of a host and a path for one port.
 const MOST_HOSTS: usize = 100;
 /// Longest host name, and longest path.
-const LONGEST: usize = 253;
+const LONGEST_HOST_OR_PATH: usize = 253;
 /// The labels that are read, after `HAPROXY_` and the index of a port. `GROUP` chose among several load balancers, and there is only one.
 const SETTINGS: [&str; 6] = ["VHOST", "PATH", "PORT", "MODE", "ENABLED", "GROUP"];
 
@@ -161,13 +161,13 @@ pub fn is_host_name(text: &str) -> bool {
         let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
         !label.is_empty() && !label.starts_with('-') && label.chars().all(is_allowed)
     };
-    text.len() <= LONGEST && text.strip_suffix('.').unwrap_or(text).split('.').all(is_label)
+    text.len() <= LONGEST_HOST_OR_PATH && text.strip_suffix('.').unwrap_or(text).split('.').all(is_label)
 }
 
 /// The characters are those that RFC 3986 allows in a path.
 fn is_path(text: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "/-._~%!$&'()*+;=:@".contains(c);
-    text.len() <= LONGEST && text.starts_with('/') && text.chars().all(is_allowed)
+    text.len() <= LONGEST_HOST_OR_PATH && text.starts_with('/') && text.chars().all(is_allowed)
 }
 
 #[cfg(test)]

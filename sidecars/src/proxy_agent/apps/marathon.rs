@@ -15,7 +15,7 @@ use super::shown::ShownApp;
 /// Time limit of a request. A new leader first reads all apps from ZooKeeper.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest response in bytes, as for the operator.
-const LONGEST: usize = 32 << 20;
+const LONGEST_RESPONSE_BYTES: usize = 32 << 20;
 
 /// The leading Marathon.
 pub struct Marathon(pub Access);
@@ -101,8 +101,8 @@ impl Marathon {
         }
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await? {
-            if body.len() + chunk.len() > LONGEST {
-                return Err(format!("{path} returns more than {} MiB", LONGEST >> 20).into());
+            if body.len() + chunk.len() > LONGEST_RESPONSE_BYTES {
+                return Err(format!("{path} returns more than {} MiB", LONGEST_RESPONSE_BYTES >> 20).into());
             }
             body.extend_from_slice(&chunk);
         }
