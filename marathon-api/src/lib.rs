@@ -25,5 +25,6 @@ pub mod schema;
 pub mod selector;
 pub mod shared;
 mod support;
+pub mod takeover;
 pub mod time;
 pub mod validate;

@@ -5,6 +5,7 @@
 mod properties;
 mod rules;
 mod stored;
+mod takeover;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::error::ValidationError;

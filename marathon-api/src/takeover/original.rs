@@ -1,0 +1,287 @@
+//! Reads the responses of an original from 1.1 to 1.11, and finds what stands in the way of taking it over.
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+
+use super::obstacle::Obstacle;
+use crate::app::App;
+use crate::definition::VersionInfo;
+use crate::error::{ValidationError, excerpt};
+use crate::time::Timestamp;
+use crate::validate::check_app;
+use crate::{id, schema};
+
+/// The oldest and the newest version that can be taken over, as major and minor number.
+const VERSIONS: std::ops::RangeInclusive<(u32, u32)> = (1, 1)..=(1, 11);
+/// Mesos ends all tasks if no Marathon is registered for the failover timeout, so a shorter one leaves no time for a second attempt.
+const MIN_FAILOVER_SECONDS: f64 = 600.0;
+
+/// The bodies of the original's responses to `GET`.
+#[derive(Debug, Clone, Default)]
+pub struct Responses {
+    /// Of [`Self::INFO`].
+    pub info: Value,
+    /// Of [`Self::GROUPS`].
+    pub groups: Value,
+    /// Of [`Self::PODS`]. `None` after a 404, with which versions before 1.4 respond.
+    pub pods: Option<Value>,
+    /// Of [`Self::DEPLOYMENTS`].
+    pub deployments: Value,
+}
+
+impl Responses {
+    /// The version, the framework and the settings.
+    pub const INFO: &str = "/v2/info";
+    /// All groups and apps, with their tasks.
+    pub const GROUPS: &str = "/v2/groups?embed=group.groups&embed=group.apps&embed=group.apps.tasks&embed=group.apps.lastTaskFailure";
+    /// All pods.
+    pub const PODS: &str = "/v2/pods";
+    /// The deployments that are under way. Ask for them last, so that none of the apps that were read is missed.
+    pub const DEPLOYMENTS: &str = "/v2/deployments";
+}
+
+/// An original against which nothing speaks.
+#[derive(Debug, Clone, Default)]
+pub struct Original {
+    /// The major and the minor number of its version.
+    pub version: (u32, u32),
+    /// The id of its framework.
+    pub framework: String,
+    /// Its `--mesos_role`, unless that is `*`.
+    pub role: Option<String>,
+    /// Its groups, the root first.
+    pub groups: Vec<OriginalGroup>,
+    /// Its apps.
+    pub apps: Vec<OriginalApp>,
+}
+
+/// A group without its contents.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct OriginalGroup {
+    /// The absolute id.
+    pub id: String,
+    /// Absolute ids.
+    #[serde(default)]
+    pub dependencies: Vec<String>,
+    /// The time of the last change.
+    pub version: Timestamp,
+    /// Whether the apps in it must have its role.
+    #[serde(default)]
+    pub enforce_role: Option<bool>,
+}
+
+/// An app of the original.
+#[derive(Debug, Clone)]
+pub struct OriginalApp {
+    /// The definition, with the original's version.
+    pub app: App,
+    /// The whole app as the original shows it, with its tasks.
+    pub shown: Value,
+}
+
+#[derive(Deserialize)]
+struct Info {
+    version: String,
+    #[serde(default)]
+    buildref: String,
+    #[serde(rename = "frameworkId")]
+    framework_id: Option<String>,
+    marathon_config: Config,
+}
+
+#[derive(Deserialize)]
+struct Config {
+    failover_timeout: Option<f64>,
+    executor: Option<String>,
+    env_vars_prefix: Option<String>,
+    default_network_name: Option<String>,
+    mesos_role: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Contents {
+    apps: Vec<Value>,
+    groups: Vec<Value>,
+}
+
+#[derive(Deserialize)]
+struct Pod {
+    id: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Deployment {
+    id: String,
+    affected_apps: Vec<String>,
+}
+
+/// Everything in these responses that stands in the way of a takeover. Obstacles that need the user come first.
+pub fn obstacles(responses: &Responses) -> Vec<Obstacle> {
+    Original::read(responses).err().unwrap_or_default()
+}
+
+impl Original {
+    /// Reads the responses, or names all [`obstacles`].
+    pub fn read(responses: &Responses) -> Result<Self, Vec<Obstacle>> {
+        let (mut original, mut found) = (Self::default(), Vec::new());
+        let info = parse(Responses::INFO, &responses.info).map_err(|obstacle| vec![obstacle])?;
+        original.add_info(info, &mut found);
+        original.add_group(&responses.groups, &mut found);
+        if let Some(pods) = &responses.pods {
+            let reason = "MesosCloud's Marathon has no pods; make each container an app of its own, and delete the pod";
+            match parse::<Vec<Pod>>(Responses::PODS, pods) {
+                Ok(pods) => found.extend(pods.iter().map(|pod| Obstacle::lasting(reason).of(&pod.id))),
+                Err(obstacle) => found.push(obstacle),
+            }
+        }
+        match parse::<Vec<Deployment>>(Responses::DEPLOYMENTS, &responses.deployments) {
+            Ok(deployments) => found.extend(deployments.iter().flat_map(Deployment::obstacles)),
+            Err(obstacle) => found.push(obstacle),
+        }
+        found.sort_by(|one, other| (one.is_transient, &one.app).cmp(&(other.is_transient, &other.app)));
+        if found.is_empty() {
+            Ok(original)
+        } else {
+            Err(found)
+        }
+    }
+
+    fn add_info(&mut self, info: Info, found: &mut Vec<Obstacle>) {
+        let config = info.marathon_config;
+        let mut numbers = info.version.split(['.', '-']).map(|number| number.parse().ok());
+        let mut number = || numbers.next().flatten().unwrap_or_default();
+        self.version = (number(), number());
+        self.role = config.mesos_role.filter(|role| role != "*");
+        if info.buildref.starts_with("MesosCloud") {
+            found.push(Obstacle::lasting(
+                "the Marathon that leads is MesosCloud's already, so there is nothing to take over",
+            ));
+        }
+        if !VERSIONS.contains(&self.version) {
+            found.push(Obstacle::lasting(format!(
+                "the original has the version {}, and only 1.1 to 1.11 can be taken over; change to one of those first",
+                excerpt(&info.version)
+            )));
+        }
+        match info.framework_id {
+            Some(framework) => self.framework = framework,
+            None => found.push(Obstacle::transient(
+                "the original has not registered with Mesos yet; wait until it has",
+            )),
+        }
+        if let Some(seconds) = config
+            .failover_timeout
+            .filter(|seconds| *seconds < MIN_FAILOVER_SECONDS)
+        {
+            found.push(Obstacle::lasting(format!(
+                "Mesos would end all tasks {seconds} seconds after the original has stopped; restart it with a \
+                 --failover_timeout of at least {MIN_FAILOVER_SECONDS}"
+            )));
+        }
+        for (flag, value) in [
+            ("executor", config.executor.filter(|executor| executor != "//cmd")),
+            ("env_vars_prefix", config.env_vars_prefix),
+            ("default_network_name", config.default_network_name),
+        ] {
+            if value.is_some_and(|value| !value.is_empty()) {
+                found.push(Obstacle::lasting(format!(
+                    "the original runs with --{flag}, which MesosCloud's Marathon does not support; make the apps independent of it, \
+                     and restart the original without it"
+                )));
+            }
+        }
+    }
+
+    fn add_group(&mut self, shown: &Value, found: &mut Vec<Obstacle>) {
+        let read = parse::<OriginalGroup>("/v2/groups", shown);
+        let read = read.and_then(|group| Ok((group, parse::<Contents>("/v2/groups", shown)?)));
+        let (mut group, contents) = match read {
+            Ok(read) => read,
+            Err(obstacle) => return found.push(obstacle),
+        };
+        let own = shown.as_object().into_iter().flatten();
+        let own = own.filter(|(name, _)| !matches!(name.as_str(), "id" | "apps" | "groups" | "pods"));
+        let own: Map<String, Value> = own.map(|(name, value)| (name.clone(), value.clone())).collect();
+        if let Err(error) = schema::GROUP.check(&own.into()) {
+            found.extend(rejections(&group.id, "group", &error));
+        }
+        for dependency in &mut group.dependencies {
+            *dependency = id::resolve(id::parent(&group.id), dependency);
+        }
+        self.groups.push(group);
+        for shown in contents.apps {
+            let read = read_definition(&shown, self.role.as_deref());
+            match read.and_then(|app| check_app(&app, None).map(|()| app)) {
+                Ok(app) => self.apps.push(OriginalApp { app, shown }),
+                Err(error) => found.extend(rejections(shown["id"].as_str().unwrap_or("/"), "app", &error)),
+            }
+        }
+        for inner in &contents.groups {
+            self.add_group(inner, found);
+        }
+    }
+}
+
+/// Reads an app as the original shows it, and keeps its versions. `role` is [`Original::role`], which all apps have before 1.9.
+pub fn read_definition(shown: &Value, role: Option<&str>) -> Result<App, ValidationError> {
+    let mut body = shown.clone();
+    if let Some(fields) = body.as_object_mut() {
+        // Early versions derive `ports` from the port mappings, so it need not agree with the definitions.
+        if !shown["portDefinitions"].is_null() {
+            fields.remove("ports");
+        }
+        if let (Some(role), Value::Null) = (role, &shown["role"]) {
+            fields.insert("role".to_owned(), role.into());
+        }
+    }
+    let mut app = App::read(None, None, &body)?;
+    // Versions are compared as text, so all must have the same number of digits.
+    let time = |value: &Value| Some(Timestamp::deserialize(value).ok()?.to_string());
+    let version = time(&shown["version"]);
+    app.version = version.ok_or_else(|| ValidationError::invalid("/version", "is not a time"))?;
+    let changed_at = |name: &str| time(&shown["versionInfo"][name]).unwrap_or_else(|| app.version.clone());
+    app.version_info = VersionInfo {
+        last_scaling_at: changed_at("lastScalingAt"),
+        last_config_change_at: changed_at("lastConfigChangeAt"),
+    };
+    Ok(app)
+}
+
+impl Deployment {
+    fn obstacles(&self) -> Vec<Obstacle> {
+        let obstacle = Obstacle::transient(format!(
+            "a deployment is under way; wait until it ends, or if it cannot, cancel it with DELETE /v2/deployments/{}?force=true",
+            self.id
+        ));
+        match self.affected_apps.as_slice() {
+            [] => vec![obstacle],
+            apps => apps.iter().map(|app| obstacle.clone().of(app)).collect(),
+        }
+    }
+}
+
+fn rejections(id: &str, kind: &str, error: &ValidationError) -> Vec<Obstacle> {
+    let reasons = error.violations.iter().map(|violation| {
+        let errors = violation.errors.join(", ");
+        format!(
+            "{} is rejected ({errors}); change or delete the {kind}",
+            match violation.path.as_str() {
+                "" | "/" => "its definition".to_owned(),
+                path => format!("its field {}", path.trim_start_matches('/')),
+            }
+        )
+    });
+    reasons.map(|reason| Obstacle::lasting(reason).of(id)).collect()
+}
+
+/// The error does not quote the response, which may contain passwords.
+fn parse<T: DeserializeOwned>(path: &str, body: &Value) -> Result<T, Obstacle> {
+    T::deserialize(body).map_err(|_| {
+        Obstacle::lasting(format!(
+            "the response to GET {path} is not that of a Marathon from 1.1 to 1.11; check what responds at its address"
+        ))
+    })
+}
