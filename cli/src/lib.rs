@@ -1,48 +1,30 @@
 //! `kubectl mesos`: inspects and operates MesosClouds, and exports the apps of a Marathon.
 
-mod addresses;
-mod annotations;
-mod apps;
 mod backup;
-mod check;
-mod cloud;
-mod completion;
-mod control;
-mod convert;
-mod create;
-mod drain;
-mod export;
-mod forward;
+mod cluster;
+mod commands;
+mod inspect;
 mod install;
-mod json;
-mod logs;
-mod newer;
+mod marathon;
 mod output;
-mod proxy;
-mod report;
-mod schema;
-mod secrets;
-mod source;
-mod status;
-mod text;
-mod ui;
-mod verify;
-mod yaml;
+mod release;
 
 use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{CommandFactory as _, Parser, Subcommand};
 
-use self::cloud::{Cloud, Selection};
-use self::output::Output;
-use self::text::{described, escaped_lines};
-
-/// The version of this release.
-const VERSION: &str = match option_env!("MESOSCLOUD_VERSION") {
-    Some(version) => version,
-    None => env!("CARGO_PKG_VERSION"),
+use self::cluster::cloud::{Cloud, Selection};
+use self::commands::backup::Backup;
+use self::commands::install::Install;
+use self::commands::{
+    apps, backups, check, completion, control, convert, create, drain, export, logs, report, restore, status,
+    teardown, ui, uninstall, verify, volume,
 };
+use self::marathon::apps::id;
+use self::output::format::Output;
+use self::output::text::{described, escaped_lines};
+use self::release::VERSION;
 
 /// Inspects and operates MesosClouds and their apps.
 #[derive(Debug, Parser)]
@@ -70,7 +52,7 @@ enum Command {
     /// Restarts an app: Marathon replaces its tasks.
     Restart {
         /// Id of the app, such as /shop/web.
-        #[arg(value_parser = apps::id)]
+        #[arg(value_parser = id)]
         app: String,
     },
     /// Prints the output of an app's newest task, or, if none is running, of the last one that failed.
@@ -97,21 +79,21 @@ enum Command {
     /// `check` only reads.
     Verify(verify::Verify),
     /// Installs the operator, or upgrades it to this release. Clouds are not changed.
-    Install(install::Install),
+    Install(Install),
     /// Uninstalls the operator. Clouds keep running, unless --delete-clouds deletes them too.
-    Uninstall(install::Uninstall),
+    Uninstall(uninstall::Uninstall),
     /// Saves everything of a cloud that cannot be made again to one file, while the cloud runs: its apps, its state and its objects.
-    Backup(backup::Backup),
+    Backup(Backup),
     /// Lists the archives of the cloud's spec.backup.
-    Backups(backup::List),
+    Backups(backups::List),
     /// Restores what `backup` has saved, also into a new cloud: --namespace and --cloud can name another one. It first prints what will
     /// change, and saves what is there.
-    Restore(backup::Restore),
+    Restore(restore::Restore),
     /// Ends a former framework of Marathon with all its tasks, after Marathon has lost its state and there is no backup.
-    Teardown(backup::Teardown),
+    Teardown(teardown::Teardown),
     /// Reads the claim of spec.backup, inside a pod.
     #[command(hide = true, subcommand)]
-    Volume(backup::Volume),
+    Volume(volume::Volume),
     /// Writes an archive for a bug report: the cloud's objects, events, logs and state, without Secrets.
     Report(report::Report),
     /// Serves a web page on this machine with the namespace's clouds, their apps and recent events, and links to Mesos' and Marathon's pages.

@@ -1,5 +1,5 @@
-//! The order in which `operator/src` and `marathon/src` can be read: each layer imports only those before it, and files do not import
-//! each other in a cycle.
+//! The order in which `operator/src`, `marathon/src` and `cli/src` can be read: each layer imports only those before it, no command imports
+//! another, and files do not import each other in a cycle.
 
 #![allow(clippy::unwrap_used)]
 
@@ -23,6 +23,9 @@ const OPERATOR: &[&str] = &[
 ];
 const MARATHON: &[&str] = &[
     "settings", "error", "mesos", "engine", "storage", "leader", "ui", "api", "server", "lib", "main",
+];
+const CLI: &[&str] = &[
+    "release", "output", "cluster", "marathon", "backup", "install", "inspect", "commands", "lib", "main",
 ];
 
 /// A path below the crate's root, such as `plan::members::disks`.
@@ -168,7 +171,7 @@ impl Visit<'_> for Paths<'_> {
 
 #[test]
 fn each_layer_imports_only_those_before_it() {
-    for (name, layers) in [("operator", OPERATOR), ("marathon", MARATHON)] {
+    for (name, layers) in [("operator", OPERATOR), ("marathon", MARATHON), ("cli", CLI)] {
         let place = |module: &Module| layers.iter().position(|layer| *layer == module[0]);
         let imports = imports(name);
         let all = imports
@@ -183,8 +186,33 @@ fn each_layer_imports_only_those_before_it() {
 }
 
 #[test]
+fn no_command_imports_another() {
+    let command = |module: &Module| module.get(1).filter(|_| module[0] == "commands").cloned();
+    for (module, imported) in imports("cli") {
+        for other in imported {
+            let commands = command(&module).zip(command(&other));
+            assert!(
+                commands.is_none_or(|(own, other)| own == other),
+                "{module:?} imports {other:?}"
+            );
+        }
+    }
+}
+
+#[test]
 fn no_files_import_each_other_in_a_cycle() {
-    for name in ["common", "sidecars", "operator", "marathon-api", "marathon"] {
+    for name in [
+        "crds",
+        "common",
+        "sidecars",
+        "operator",
+        "marathon-api",
+        "marathon",
+        "cli",
+        "e2e",
+        "e2e/executors",
+        "e2e/support",
+    ] {
         let cycles = cycles(imports(name));
         assert!(cycles.is_empty(), "{name}: {cycles:#?}");
     }

@@ -18,7 +18,8 @@ use sha2::{Digest as _, Sha256};
 use tokio::task::yield_now;
 
 use super::snapshot::{Node, Snapshot};
-use crate::{VERSION, yaml};
+use crate::output::yaml;
+use crate::release::VERSION;
 
 /// Archives of a later format have to be read by a later release.
 const FORMAT: u64 = 1;

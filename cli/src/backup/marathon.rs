@@ -19,8 +19,8 @@ use zookeeper_client::Error;
 
 use super::session::{Route, Session};
 use super::snapshot::child;
-use crate::cloud::Cloud;
-use crate::text::described;
+use crate::cluster::cloud::Cloud;
+use crate::output::text::described;
 
 /// Folders in which Marathons elect their leader.
 const ELECTIONS: [&str; 2] = ["leader", "leader-curator"];
@@ -65,7 +65,7 @@ pub async fn stop(cloud: &Cloud) -> Result<()> {
     await_pause(cloud).await?;
     scale(cloud, 0).await?;
     wait(STOP_TIMEOUT, async || {
-        let selected = ListParams::default().labels(&cloud.selector("marathon"));
+        let selected = ListParams::default().labels(&cloud.selector(Component::Marathon));
         if let Some(pod) = cloud.api::<Pod>().list(&selected).await?.items.first() {
             let node = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref());
             bail!(

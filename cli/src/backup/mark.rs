@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use kube::ResourceExt as _;
+use mesoscloud_common::cloud::names::PAUSED_ANNOTATION;
 use mesoscloud_crds::MesosCloud;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::annotations::{PAUSED, annotate, is_paused};
-use crate::cloud::Cloud;
+use crate::cluster::annotations::{annotate, is_paused};
+use crate::cluster::cloud::Cloud;
 
 /// The name of the annotation.
 pub const RESTORING: &str = "mesoscloud.io/restoring";
@@ -71,7 +72,7 @@ impl Mark {
     pub async fn write(&self, cloud: &Cloud) -> Result<()> {
         annotate(
             cloud,
-            json!({PAUSED: "true", RESTORING: serde_json::to_string(self)?}),
+            json!({PAUSED_ANNOTATION: "true", RESTORING: serde_json::to_string(self)?}),
         )
         .await
     }
@@ -83,7 +84,7 @@ impl Mark {
         } else {
             Value::Null
         };
-        annotate(cloud, json!({PAUSED: paused, RESTORING: null})).await
+        annotate(cloud, json!({PAUSED_ANNOTATION: paused, RESTORING: null})).await
     }
 
     /// Notes that these subtrees are changed too.
@@ -118,17 +119,20 @@ mod tests {
     fn a_mark_counts_while_the_cloud_is_paused_and_in_the_form_of_the_first_release_too() {
         let starting = json!({"step": "Starting", "ofALaterRelease": 1}).to_string();
         for (annotations, expected) in [
-            (json!({PAUSED: "true"}), None),
+            (json!({PAUSED_ANNOTATION: "true"}), None),
             (json!({RESTORING: starting}), None),
             (
-                json!({PAUSED: "true", RESTORING: starting}),
+                json!({PAUSED_ANNOTATION: "true", RESTORING: starting}),
                 Some((Step::Starting, 0)),
             ),
             (
-                json!({PAUSED: "true", RESTORING: "7dcd1a22-0012"}),
+                json!({PAUSED_ANNOTATION: "true", RESTORING: "7dcd1a22-0012"}),
                 Some((Step::Writing, 1)),
             ),
-            (json!({PAUSED: "true", RESTORING: ""}), Some((Step::Writing, 0))),
+            (
+                json!({PAUSED_ANNOTATION: "true", RESTORING: ""}),
+                Some((Step::Writing, 0)),
+            ),
         ] {
             let mut cloud = MesosCloud::default();
             cloud.metadata.annotations = serde_json::from_value(annotations.clone()).unwrap();

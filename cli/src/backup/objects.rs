@@ -10,15 +10,15 @@ use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::names::MANAGER;
+use mesoscloud_common::cloud::names::PAUSED_ANNOTATION;
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use serde_json::{Value, json};
 
 use super::archive::Archive;
 use super::mark::RESTORING;
-use crate::annotations::PAUSED;
-use crate::cloud::Cloud;
-use crate::json::{fields, items};
-use crate::text::{counted, escaped};
+use crate::cluster::cloud::Cloud;
+use crate::output::json::{fields, items};
+use crate::output::text::{counted, escaped};
 
 /// Annotation in which kubectl keeps another copy of the object.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -143,7 +143,7 @@ fn cleaned(mut object: Value) -> Value {
     for field in ["labels", "annotations"] {
         let mut entries = object["metadata"][field].take();
         if let Some(entries) = entries.as_object_mut() {
-            entries.retain(|name, _| ![LAST_APPLIED, PAUSED, RESTORING].contains(&name.as_str()));
+            entries.retain(|name, _| ![LAST_APPLIED, PAUSED_ANNOTATION, RESTORING].contains(&name.as_str()));
         }
         if fields(&entries).next().is_some() {
             metadata[field] = entries;
@@ -343,7 +343,7 @@ mod tests {
             "apiVersion": "v1", "kind": "ConfigMap", "data": {"a": "b"}, "status": {},
             "metadata": {
                 "name": "rules", "namespace": "shop", "uid": "1", "resourceVersion": "2", "labels": {"team": "shop"},
-                "annotations": {LAST_APPLIED: "{}", PAUSED: "true"},
+                "annotations": {LAST_APPLIED: "{}", PAUSED_ANNOTATION: "true"},
             },
         });
         let expected = json!({

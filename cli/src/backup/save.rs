@@ -1,138 +1,16 @@
-//! Writes an archive of a running cloud.
+//! Writes an archive, and decides whether a cloud's state is worth one.
 
-use std::fs;
-use std::io::{self, ErrorKind};
-
-use anyhow::{Error, Result, bail, ensure};
-use clap::Args;
+use anyhow::Result;
 use kube::ResourceExt as _;
 use mesoscloud_common::cloud::reason;
 use mesoscloud_crds::MesosCloud;
 
 use super::archive::{Contents, Manifest};
-use super::interruption::unless_interrupted;
-use super::inventory::Inventory;
 use super::mark::Mark;
-use super::session::Route;
-use super::snapshot::{self, Snapshot, is_within};
+use super::objects;
+use super::snapshot::Snapshot;
 use super::storage::place::Place;
-use super::storage::store::Store;
-use super::{marathon, objects};
-use crate::cloud::Cloud;
-use crate::text::{counted, described, escaped};
-
-/// Where a container says how it has ended. The operator copies that to the cloud's status.
-const TERMINATION_LOG: &str = "/dev/termination-log";
-
-/// Options of `backup`.
-#[derive(Debug, Args)]
-pub struct Backup {
-    /// The new archive: a file such as cloud.tar.gz, s3://BUCKET/PATH, or - for standard output. Without it, the archive is added to those
-    /// of the cloud's spec.backup, of which the oldest are deleted.
-    #[arg(value_parser = Place::parser())]
-    file: Option<Place>,
-    /// Saves only this part of ZooKeeper. Default: everything, or in an estate outside of the cluster its Marathon's part.
-    #[arg(long, value_parser = snapshot::path, requires = "file")]
-    path: Option<String>,
-    /// Adds the Secrets that the cloud and its apps refer to. Anyone who can read the archive can then read them.
-    #[arg(long)]
-    secrets: bool,
-    /// Runs in a Job of the operator's CronJob, which has no permission to forward ports.
-    #[arg(long, hide = true, conflicts_with = "file")]
-    in_job: bool,
-}
-
-impl Backup {
-    /// Writes the archive.
-    pub async fn run(&self, cloud: &Cloud) -> Result<()> {
-        let saved = unless_interrupted(Box::pin(self.save(cloud))).await;
-        let saved = saved.map_err(|error| self.with_remedy(error));
-        if self.in_job {
-            // Without it, the end of the log counts.
-            let _ = fs::write(
-                TERMINATION_LOG,
-                saved.as_ref().map_or_else(described, Clone::clone),
-            );
-        }
-        let saved = escaped(&saved?);
-        match self.file {
-            Some(Place::Pipe) => eprintln!("{saved}"),
-            _ => println!("{saved}"),
-        }
-        Ok(())
-    }
-
-    async fn save(&self, cloud: &Cloud) -> Result<String> {
-        refuse_wrong_state(&cloud.object)?;
-        if let Some(place) = &self.file {
-            return self.save_to(cloud, place).await;
-        }
-        let store = Store::of(cloud, self.in_job)?;
-        let (name, place) = store.next()?;
-        let saved = self.save_to(cloud, &place).await?;
-        store.prune(&name).await?;
-        Ok(saved)
-    }
-
-    async fn save_to(&self, cloud: &Cloud, place: &Place) -> Result<String> {
-        place.prepare(cloud).await?;
-        let marathon = marathon::path(&cloud.object);
-        // The ZooKeeper of an external cluster may have other users.
-        let default = if cloud.object.spec.external.is_some() {
-            marathon
-        } else {
-            "/"
-        };
-        let path = self.path.as_deref().unwrap_or(default);
-        let route = if self.in_job {
-            Route::Direct(cloud)
-        } else {
-            Route::Forwarded(cloud)
-        };
-        let nodes = Snapshot::read(route, path, &place.scratch()).await?;
-        ensure!(nodes.has(path), "ZooKeeper has no {path}");
-        let inventory = Inventory::read(nodes.nodes(), marathon)?;
-        // A restore may have begun meanwhile.
-        let now = marathon::get(cloud).await?.object;
-        refuse_wrong_state(&now)?;
-        if is_within(marathon, path) {
-            refuse_other_framework(&now, &inventory)?;
-        }
-        let (_, left_out) = write(place, cloud, path, &nodes, self.secrets).await?;
-        let saved = format!(
-            "{place}: {}, {}, {} of ZooKeeper",
-            counted(inventory.apps.len(), "app"),
-            counted(inventory.tasks.len(), "task"),
-            counted(nodes.paths().count(), "node"),
-        );
-        if left_out.is_empty() {
-            return Ok(saved);
-        }
-        let remedy = if self.in_job {
-            ""
-        } else {
-            ", which --secrets would add"
-        };
-        Ok(format!(
-            "{saved}. Without the Secrets {}{remedy}",
-            left_out.join(", ")
-        ))
-    }
-
-    fn with_remedy(&self, error: Error) -> Error {
-        let mut kinds = error
-            .chain()
-            .filter_map(|cause| cause.downcast_ref().map(io::Error::kind));
-        if !kinds.any(|kind| matches!(kind, ErrorKind::StorageFull | ErrorKind::QuotaExceeded)) {
-            return error;
-        }
-        error.context(if self.in_job {
-            "the volume is full, so enlarge it, or delete archives and lower backup.keep"
-        } else {
-            "the disk is full, so free some space or choose another one"
-        })
-    }
-}
+use crate::cluster::cloud::Cloud;
 
 /// Writes an archive with these nodes and the cloud's objects. Returns its checksum, and the names of the Secrets that are left out.
 pub async fn write(
@@ -151,11 +29,6 @@ pub async fn write(
     Ok((checksum, left_out))
 }
 
-/// An archive of such a state would be the newest, and so the one that is restored.
-fn refuse_wrong_state(cloud: &MesosCloud) -> Result<()> {
-    wrong_state(cloud).map_or(Ok(()), |why| bail!("no backup is made, because {why}"))
-}
-
 /// Why ZooKeeper does not have the state that the cloud should have, with the remedy.
 pub fn wrong_state(cloud: &MesosCloud) -> Option<String> {
     if let Some(mark) = Mark::of(cloud) {
@@ -164,26 +37,4 @@ pub fn wrong_state(cloud: &MesosCloud) -> Option<String> {
     let mut conditions = cloud.status.iter().flat_map(|status| &status.conditions);
     let lost = conditions.find(|condition| condition.reason == reason::STATE_LOST);
     lost.map(|lost| lost.message.clone())
-}
-
-/// Refuses a loss that the operator has not reported yet.
-fn refuse_other_framework(cloud: &MesosCloud, inventory: &Inventory) -> Result<()> {
-    let known = cloud
-        .status
-        .as_ref()
-        .and_then(|status| status.framework_id.as_ref());
-    // Apps without a framework are in a form that this release does not know.
-    let is_other = |known: &&String| {
-        inventory
-            .framework
-            .as_ref()
-            .map_or(inventory.apps.is_empty(), |stored| stored != *known)
-    };
-    if let Some(known) = known.filter(is_other) {
-        bail!(
-            "no backup is made, because ZooKeeper no longer has the state of Marathon's framework {known}: in a minute, `kubectl mesos \
-             status` shows whether it is lost"
-        );
-    }
-    Ok(())
 }

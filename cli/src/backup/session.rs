@@ -9,6 +9,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
 use mesoscloud_common::cloud::backup::LOGIN_VARIABLE;
 use mesoscloud_common::cloud::component::Component;
+use mesoscloud_common::cloud::names::ZOOKEEPER_PORT;
 use mesoscloud_common::cloud::names::workload;
 use tokio::io::copy_bidirectional;
 use tokio::net::TcpListener;
@@ -17,10 +18,9 @@ use tokio::time::error::Elapsed;
 use tokio::time::timeout;
 use zookeeper_client::Client;
 
-use crate::cloud::Cloud;
-use crate::forward::{Destination, Forward};
+use crate::cluster::cloud::Cloud;
+use crate::cluster::forward::{Destination, Forward};
 
-const PORT: u16 = 2181;
 /// Longest wait for a session.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -79,8 +79,8 @@ pub fn is_transient(error: &anyhow::Error) -> bool {
 
 /// Forwards a local port to the proxy, and returns its address.
 async fn forward(cloud: &Cloud, connection: &mut JoinSet<Result<()>>) -> Result<String> {
-    let proxy = Destination::Selected(cloud.selector("zk-proxy"));
-    let forward = Forward::open(cloud.api(), proxy, PORT)?;
+    let proxy = Destination::Selected(cloud.selector(Component::ZkProxy));
+    let forward = Forward::open(cloud.api(), proxy, ZOOKEEPER_PORT)?;
     // This client only supports TCP. All users of the machine can connect to the port, so it accepts a single connection.
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let address = listener.local_addr()?.to_string();

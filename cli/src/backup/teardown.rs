@@ -1,10 +1,9 @@
-//! Ends a framework that Marathon no longer is, with all its tasks.
+//! Ends a framework of Mesos, with all its tasks.
 
 use anyhow::{Result, ensure};
-use clap::Args;
+use mesoscloud_common::cloud::component::Component;
 
-use super::marathon;
-use crate::cloud::Cloud;
+use crate::cluster::cloud::Cloud;
 
 /// Has the leading master end the framework `$0`, with all its tasks. A master only listens at its own address.
 const TEARDOWN: &str = r#"exec 3<>"/dev/tcp/$MESOS_IP/5050"
@@ -12,49 +11,13 @@ body="frameworkId=$0"
 printf 'POST /master/teardown HTTP/1.0\r\nContent-Length: %d\r\n\r\n%s' "${#body}" "$body" >&3
 timeout 10 cat <&3"#;
 
-/// Options of `teardown`.
-#[derive(Debug, Args)]
-pub struct Teardown {
-    /// The id of the framework, as the condition `Stalled` names it.
-    #[arg(value_parser = id)]
-    framework: String,
-}
-
-fn id(text: &str) -> Result<String, &'static str> {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
-    if text.is_empty() || !text.chars().all(is_allowed) {
-        return Err("the id of a framework consists of letters, digits and '-'");
-    }
-    Ok(text.to_owned())
-}
-
-impl Teardown {
-    /// Ends the framework, unless it is the one that Marathon manages.
-    pub async fn run(&self, cloud: &Cloud) -> Result<()> {
-        let framework = &self.framework;
-        ensure!(
-            cloud.object.spec.external.is_none(),
-            "the masters of an external cluster are not changed from here: send POST /master/teardown with frameworkId={framework} to \
-             the leading one"
-        );
-        ensure!(
-            marathon::framework(cloud).await?.as_ref() != Some(framework),
-            "{framework} is the framework of the cloud's Marathon, which manages its tasks: delete or scale the apps instead"
-        );
-        ensure!(
-            tear_down(cloud, framework).await?,
-            "Mesos has no framework {framework}"
-        );
-        println!("the framework {framework} is torn down, and its tasks end");
-        Ok(())
-    }
-}
-
 /// Returns whether the master knew the framework.
 pub async fn tear_down(cloud: &Cloud, framework: &str) -> Result<bool> {
     let master = cloud.leading_master()?.name;
     let program = ["bash", "-c", TEARDOWN, framework];
-    let response = cloud.run_in(&master, "master", &program).await?;
+    let response = cloud
+        .run_in(&master, Component::Master.container(), &program)
+        .await?;
     let status = response.lines().next().unwrap_or_default();
     let was_known = status.contains(" 200 ");
     ensure!(

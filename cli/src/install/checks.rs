@@ -6,9 +6,10 @@ use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apimachinery::pkg::version::Info;
 use kube::api::{DynamicObject, ListParams, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
+use mesoscloud_common::cloud::names::OPERATOR_SELECTOR;
 
-use super::manifests::{NAMESPACE, api, kind};
-use super::{FIELD_MANAGER, api_error};
+use super::error::api_error;
+use super::manifests::{FIELD_MANAGER, NAMESPACE, api, kind};
 
 /// The oldest minor version of Kubernetes 1 that can protect clouds by a ValidatingAdmissionPolicy.
 pub const OLDEST: u32 = 30;
@@ -38,7 +39,7 @@ pub fn is_supported(version: &Info) -> bool {
 /// Makes sure that no other tool has installed the operator, and would undo what is changed here.
 pub async fn no_other_installer(client: &Client) -> Result<()> {
     let deployments = Api::<Deployment>::all(client.clone());
-    let selected = ListParams::default().labels("app.kubernetes.io/name=mesoscloud-operator");
+    let selected = ListParams::default().labels(OPERATOR_SELECTOR);
     for deployment in deployments.list(&selected).await.map_err(api_error)? {
         if let Some(other) = installer(&deployment) {
             bail!("{other}");

@@ -9,10 +9,10 @@ use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
-use super::api_error;
+use super::clouds::{clouds, count, names};
+use super::error::api_error;
 use super::manifests::{NAME, NAMESPACE, kind};
-use super::uninstall::{clouds, count, names};
-use crate::json::{fields, items};
+use crate::output::json::{fields, items};
 
 const WATCHED: &str = "MESOSCLOUD_WATCH_NAMESPACE";
 const NETWORKS: &str = "MESOSCLOUD_EXTERNAL_NETWORKS";

@@ -21,6 +21,9 @@ pub const NAME: &str = "mesoscloud-operator";
 /// Selects its own objects, of whatever release.
 pub const SELECTOR: &str = "app.kubernetes.io/part-of=mesoscloud-operator";
 
+/// The same as that of `kubectl apply --server-side`, so that what it applied from an earlier release goes with a later one.
+pub const FIELD_MANAGER: &str = "kubectl";
+
 /// What is installed: first the namespace and the definitions, then what needs them.
 pub fn objects(image: &str, watched: Option<&str>) -> Result<Vec<DynamicObject>> {
     let mut objects = vec![
@@ -79,7 +82,7 @@ pub fn api(client: &Client, object: &DynamicObject) -> Result<Api<DynamicObject>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::json::items;
+    use crate::output::json::items;
 
     fn names(objects: &[DynamicObject], namespace: Option<&str>) -> Vec<String> {
         let there = objects

@@ -5,7 +5,7 @@ use kube::api::{DynamicObject, ListParams, ObjectMeta};
 use kube::discovery::{ApiGroup, Discovery, Scope, verbs};
 use kube::{Api, Client, Error};
 
-use super::api_error;
+use super::error::api_error;
 use super::manifests::{NAME, NAMESPACE};
 
 /// Name of the operator's record of ports. Without it, the next operator learns them from the clouds.

@@ -5,6 +5,9 @@ use super::ports::{Port, distinct};
 /// Longest name of a Service.
 pub const LONGEST_NAME: usize = 63;
 
+/// The reason in the conditions of a MarathonApp that asks for a Service, but has none because its cloud lacks `proxies.apps`.
+pub const NO_APPS_PROXY: &str = "NoAppsProxy";
+
 /// One port of an app's Service.
 #[derive(Debug, PartialEq, Eq)]
 pub struct ServicePort {

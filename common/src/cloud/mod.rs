@@ -2,6 +2,7 @@
 
 pub mod backup;
 pub mod component;
+pub mod condition;
 pub mod finding;
 pub mod hash;
 pub mod message;

@@ -21,8 +21,14 @@ pub const NAME_LABEL: &str = "app.kubernetes.io/name";
 pub const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 /// Label with the component of an object.
 pub const COMPONENT_LABEL: &str = "app.kubernetes.io/component";
+/// Label with the program that manages an object.
+pub const MANAGED_BY_LABEL: &str = "app.kubernetes.io/managed-by";
 /// Label selector for all objects that the operator creates.
 pub const SELECTOR: &str = "app.kubernetes.io/managed-by=mesoscloud-operator";
+/// Label selector for the operator's own Deployment and pods.
+pub const OPERATOR_SELECTOR: &str = "app.kubernetes.io/name=mesoscloud-operator";
+/// Label and value of the ConfigMaps in which the operator records the apps that it has created.
+pub const APPS_RECORD_LABEL: (&str, &str) = ("mesoscloud.io/record", "apps");
 /// Label of a slave's pods with its index among the slaves of its node.
 pub const SLAVE_INDEX_LABEL: &str = "mesoscloud.io/slave-index";
 /// Annotation of a pod template: hash of the configuration files that its pods read when they start.
@@ -41,6 +47,11 @@ pub const LEFT_OVER_ANNOTATION: &str = "mesoscloud.io/left-over";
 
 /// Annotation of a MesosCloud: while it is `true`, the operator reports the state of the cloud, but changes nothing.
 pub const PAUSED_ANNOTATION: &str = "mesoscloud.io/paused";
+
+/// Annotation of a MesosCloud: the image of the operator whose pods are approved, except for the slaves.
+pub const UPDATE_ANNOTATION: &str = "mesoscloud.io/update";
+/// Annotation of a MesosCloud: the image of the operator whose pods are approved for the slaves, whose tasks end.
+pub const UPDATE_SLAVES_ANNOTATION: &str = "mesoscloud.io/update-slaves";
 
 /// Option of every kubectl command in a condition's message that changes an object. Flux reverts changes by kubectl's default field
 /// manager.
@@ -61,6 +72,8 @@ pub const MARATHON_PORT: i32 = 8080;
 pub const MARATHON_LIBPROCESS_PORT: i32 = 9090;
 /// Port of the guard beside a master or Marathon: health, metrics, and the answers of replicas.
 pub const GUARD_PORT: i32 = 9103;
+/// Port of the statistics page and of the metrics of each HAProxy.
+pub const HAPROXY_ADMIN_PORT: i32 = 9101;
 /// Port of the health endpoints and metrics of the agent beside each HAProxy.
 pub const PROXY_AGENT_PORT: i32 = 9102;
 /// Port on which the apps proxy routes by host.
@@ -127,7 +140,7 @@ impl CloudId {
             (NAME_LABEL, "mesoscloud"),
             (INSTANCE_LABEL, &self.name),
             (COMPONENT_LABEL, component),
-            ("app.kubernetes.io/managed-by", MANAGER),
+            (MANAGED_BY_LABEL, MANAGER),
         ]
         .map(|(k, v)| (k.to_owned(), v.to_owned()))
         .into()

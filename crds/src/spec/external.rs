@@ -6,7 +6,10 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Marathon, Masters, Slaves, ZooKeeper};
+use super::marathon::Marathon;
+use super::masters::Masters;
+use super::slaves::Slaves;
+use super::zookeeper::ZooKeeper;
 
 /// An existing Mesos cluster outside of this Kubernetes cluster.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

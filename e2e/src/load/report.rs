@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use super::{Leader, Outcome};
+use super::target::{Leader, Outcome};
 use crate::{Context as _, Result};
 
 /// One request.

@@ -1,5 +1,7 @@
 //! Reasons of a MarathonApp's conditions; `docs/apps.md` explains each.
 
+pub use mesoscloud_common::app::service::NO_APPS_PROXY;
+
 pub const APP_READY: &str = "AppReady";
 pub const CHANGED_IN_MARATHON: &str = "ChangedInMarathon";
 pub const DEPLOYING: &str = "Deploying";
@@ -18,7 +20,6 @@ pub const ROUTED: &str = "Routed";
 pub const NOT_ROUTED: &str = "NotRouted";
 pub const ROUTE_REFUSED: &str = "RouteRefused";
 pub const LABELS_IGNORED: &str = "LabelsIgnored";
-pub const NO_APPS_PROXY: &str = "NoAppsProxy";
 pub const NO_PORTS: &str = "NoPorts";
 pub const SERVICE_TAKEN: &str = "ServiceTaken";
 pub const SERVICE_REFUSED: &str = "ServiceRefused";

@@ -13,6 +13,7 @@ use kube::core::PartialObjectMeta;
 use kube::runtime::reflector::ObjectRef;
 use kube::{Api, Client, Resource, ResourceExt as _};
 use mesoscloud_common::cloud::hash::content_hash;
+use mesoscloud_common::cloud::names::APPS_RECORD_LABEL;
 use mesoscloud_common::lock;
 use mesoscloud_crds::spec::Reclaim;
 use mesoscloud_crds::{MarathonApp, MesosCloud};
@@ -26,7 +27,6 @@ use crate::runtime::written::CloudRef;
 
 /// Field manager of these ConfigMaps, and of the status of MarathonApps.
 pub const FIELD_MANAGER: &str = "mesoscloud-operator/apps";
-const LABEL: (&str, &str) = ("mesoscloud.io/record", "apps");
 const KEY: &str = "apps.json";
 /// Longest record in bytes that is stored in a single ConfigMap, which can have 1 MiB. A longer one is divided, and stays divided.
 const LONGEST: usize = 512 * 1024;
@@ -72,7 +72,9 @@ struct Part {
 
 /// Whether a ConfigMap contains a record.
 pub fn is_record(map: &impl Resource) -> bool {
-    map.labels().get(LABEL.0).is_some_and(|value| value == LABEL.1)
+    map.labels()
+        .get(APPS_RECORD_LABEL.0)
+        .is_some_and(|value| value == APPS_RECORD_LABEL.1)
 }
 
 /// Where the record of a cloud is. A short one is only in the first ConfigMap.
@@ -93,7 +95,7 @@ impl Records {
             Some(namespace) => Api::namespaced(client.clone(), namespace),
             None => Api::all(client.clone()),
         };
-        let ours = ListParams::default().labels(&format!("{}={}", LABEL.0, LABEL.1));
+        let ours = ListParams::default().labels(&format!("{}={}", APPS_RECORD_LABEL.0, APPS_RECORD_LABEL.1));
         let maps = loop {
             match list(&maps, ours.clone(), usize::MAX).await {
                 Ok(maps) => break maps,
@@ -189,7 +191,7 @@ async fn write_part(client: &Client, cloud: &MesosCloud, name: &str, part: &Part
     let owner = cloud.owner_ref(&()).filter(|_| part.owner.is_some());
     let map = json!({
         "apiVersion": "v1", "kind": "ConfigMap",
-        "metadata": {"name": name, "labels": {LABEL.0: LABEL.1}, "ownerReferences": Vec::from_iter(owner)},
+        "metadata": {"name": name, "labels": {APPS_RECORD_LABEL.0: APPS_RECORD_LABEL.1}, "ownerReferences": Vec::from_iter(owner)},
         "data": {KEY: json!(part.record).to_string()},
     });
     let params = PatchParams::apply(FIELD_MANAGER).force();

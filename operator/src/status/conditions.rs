@@ -1,22 +1,13 @@
 //! The conditions in a cloud's status.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+pub use mesoscloud_common::cloud::condition::{READY, RECONCILING, STALLED, UPDATE_AVAILABLE};
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::reason;
 use mesoscloud_crds::TROUBLESHOOTING;
 use mesoscloud_crds::status::Leaders;
 
 use super::count::Count;
-
-/// The whole cloud serves and matches its spec.
-pub const READY: &str = "Ready";
-/// The operator or Kubernetes is applying the spec (kstatus: in progress).
-pub const RECONCILING: &str = "Reconciling";
-/// Only a person can resolve what is wrong (kstatus: failed).
-pub const STALLED: &str = "Stalled";
-
-/// The running operator would build other pods from the same spec than the one that created them.
-pub const UPDATE_AVAILABLE: &str = "UpdateAvailable";
 
 /// A condition without its times.
 #[derive(Clone, Debug, PartialEq, Eq)]

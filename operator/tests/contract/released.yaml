@@ -291,11 +291,6 @@ fields:
 # Names that users' programs compare, set or ask for, by the folder in whose sources they are.
 names:
   operator/src:
-    # Types of conditions.
-    - Ready
-    - Reconciling
-    - Stalled
-    - UpdateAvailable
     # Events that are not named after a condition's reason.
     - LeaderChanged
     - LeaderElected
@@ -307,8 +302,6 @@ names:
     # Annotations and labels that users set.
     - mesoscloud.io/framework-namespace-of
     - mesoscloud.io/framework-of
-    - mesoscloud.io/update
-    - mesoscloud.io/update-slaves
     # Reasons of conditions.
     - AppClaimed
     - AppReady
@@ -322,6 +315,10 @@ names:
     - RefusedByMarathon
   common/src:
     # Types of conditions.
+    - Ready
+    - Reconciling
+    - Stalled
+    - UpdateAvailable
     - ZooKeeperReady
     - MastersReady
     - MarathonReady
@@ -329,6 +326,8 @@ names:
     - ProxiesReady
     # Annotations and labels that users set.
     - mesoscloud.io/paused
+    - mesoscloud.io/update
+    - mesoscloud.io/update-slaves
     # Reasons of conditions.
     - ApplyFailed
     - CloudReady

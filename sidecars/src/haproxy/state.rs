@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use mesoscloud_common::cloud::message::Message;
+pub use mesoscloud_common::cloud::names::HAPROXY_ADMIN_PORT as ADMIN_PORT;
 use mesoscloud_common::cloud::names::{APPS_HTTP_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT};
 use mesoscloud_common::election::candidate::Candidate;
 use mesoscloud_common::election::folders::Election;
@@ -14,8 +15,6 @@ use serde::{Deserialize, Serialize};
 pub const RUN_DIR: &str = "/run/haproxy";
 /// File name of the socket at which a HAProxy that starts asks the agent for the listening sockets of the one before it.
 pub const LISTENERS_SOCKET: &str = "listeners.sock";
-/// Port of the statistics page and of HAProxy's metrics.
-pub const ADMIN_PORT: i32 = 9101;
 /// Port on loopback where the agent holds requests that find no leader.
 pub const HOLD_PORT: u16 = 9103;
 /// Maximum number of requests that the agent holds.

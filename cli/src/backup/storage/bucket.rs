@@ -17,7 +17,7 @@ use object_store::path::Path;
 use object_store::{ObjectStore as _, ObjectStoreExt as _, RetryConfig};
 
 use super::http::Connector;
-use crate::cloud::Cloud;
+use crate::cluster::cloud::Cloud;
 
 /// The size of the parts of an upload. A store accepts 10,000 of them.
 const PART_BYTES: u64 = 8 << 20;

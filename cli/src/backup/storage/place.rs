@@ -13,7 +13,7 @@ use clap::builder::{OsStringValueParser, TypedValueParser};
 use super::bucket::{Bucket, Url};
 use super::unfinished;
 use crate::backup::archive::{Archive, Contents};
-use crate::cloud::Cloud;
+use crate::cluster::cloud::Cloud;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Place {

@@ -14,7 +14,7 @@ use super::place::Place;
 use super::retention::{self, Entry, Writer};
 use super::volume::{self, Reader};
 use crate::backup::archive::Archive;
-use crate::cloud::Cloud;
+use crate::cluster::cloud::Cloud;
 
 /// The archives of one cloud.
 pub struct Store<'a> {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use tempfile::NamedTempFile;
 
-use crate::text::escaped;
+use crate::output::text::escaped;
 
 /// How these files are called until then.
 const PREFIX: &str = ".kubectl-mesos-backup-";

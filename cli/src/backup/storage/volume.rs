@@ -2,12 +2,11 @@
 //! program too.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Seek as _};
-use std::path::{Path, PathBuf};
+use std::io::{ErrorKind, Seek as _};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use clap::Subcommand;
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
@@ -15,37 +14,13 @@ use kube::api::{DeleteParams, ObjectMeta, PostParams};
 use kube::runtime::wait::{await_condition, conditions};
 use mesoscloud_common::cloud::backup::{self, PROGRAM};
 use tokio::io::{AsyncWrite, AsyncWriteExt as _};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::backup::interruption::unless_interrupted;
-use crate::cloud::Cloud;
+use crate::cluster::cloud::Cloud;
 
 /// How long the pod may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
-/// After this time, a pod that nobody has deleted ends by itself.
-const LIFETIME: Duration = Duration::from_secs(3600);
-
-/// What runs in the pod.
-#[derive(Debug, Subcommand)]
-pub enum Volume {
-    /// Keeps the pod running.
-    Wait,
-    /// Prints the names and sizes of a directory's files, as JSON.
-    List { directory: PathBuf },
-    /// Prints a file.
-    Read { file: PathBuf },
-}
-
-impl Volume {
-    pub async fn run(&self) -> Result<()> {
-        match self {
-            Self::Wait => sleep(LIFETIME).await,
-            Self::List { directory } => println!("{}", serde_json::to_string(&files(directory)?)?),
-            Self::Read { file } => drop(io::copy(&mut File::open(file)?, &mut io::stdout())?),
-        }
-        Ok(())
-    }
-}
 
 /// The names and sizes of a directory's files. It does not exist before the first backup.
 pub fn files(directory: &Path) -> Result<Vec<(String, u64)>> {

@@ -11,16 +11,12 @@ mod template;
 
 use kube::ResourceExt as _;
 use mesoscloud_common::cloud::component::Component;
+pub use mesoscloud_common::cloud::names::{UPDATE_ANNOTATION, UPDATE_SLAVES_ANNOTATION};
 use mesoscloud_crds::MesosCloud;
 
 pub use self::cause::cause_hash;
 pub use self::template::{ChosenTemplate, LivePods, OPERATOR_IMAGE, Origin, Terms, is_offered};
 use crate::state::world::Turn;
-
-/// Annotation of a MesosCloud: the image of the operator whose pods are approved, except for the slaves.
-pub const UPDATE_ANNOTATION: &str = "mesoscloud.io/update";
-/// The same for the slaves, whose tasks end.
-pub const UPDATE_SLAVES_ANNOTATION: &str = "mesoscloud.io/update-slaves";
 
 /// Which pods of a cloud the running operator may recreate although only the operator has changed.
 #[derive(Clone, Copy, Debug)]

@@ -1,0 +1,82 @@
+//! Converts Marathon's constraints to affinity, node selectors and topology spread constraints.
+
+use serde_json::{Value, json};
+
+use crate::output::json::items;
+
+/// Sets on which nodes the pods of an app run. `labels` select these pods.
+pub fn set_constraints(pod: &mut Value, app: &Value, labels: &Value, remarks: &mut Vec<String>) {
+    let (mut apart, mut together, mut spread, mut nodes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for constraint in items(&app["constraints"]) {
+        let part = |index: usize| constraint[index].as_str().unwrap_or_default();
+        let key = match part(0) {
+            "hostname" | "@hostname" => "kubernetes.io/hostname",
+            "@zone" => "topology.kubernetes.io/zone",
+            "@region" => "topology.kubernetes.io/region",
+            attribute => attribute,
+        };
+        // As in Marathon, only pods of the same version count. Otherwise an update might find no free node.
+        let mut rule = json!({
+            "topologyKey": key, "labelSelector": {"matchLabels": labels}, "matchLabelKeys": ["pod-template-hash"],
+        });
+        let mut slaves = None;
+        match (part(1), part(2)) {
+            ("UNIQUE", _) => apart.push(rule),
+            ("CLUSTER", "") => together.push(rule),
+            ("GROUP_BY", groups) => {
+                rule["maxSkew"] = json!(1);
+                rule["whenUnsatisfiable"] = json!("DoNotSchedule");
+                if let Ok(groups) = groups.parse::<u32>() {
+                    rule["minDomains"] = json!(groups);
+                }
+                spread.push(rule);
+            }
+            ("CLUSTER" | "IS", value) if !value.is_empty() => {
+                pod["nodeSelector"][key] = json!(value);
+                slaves = Some(value);
+            }
+            (operator @ ("LIKE" | "UNLIKE"), pattern) if alternatives(pattern).is_some() => {
+                let operator = if operator == "LIKE" { "In" } else { "NotIn" };
+                nodes.push(json!({"key": key, "operator": operator, "values": alternatives(pattern)}));
+                slaves = Some(pattern);
+            }
+            _ => {
+                remarks.push(format!(
+                    "the constraint {constraint} has no equivalent: choose its nodes with affinity"
+                ));
+                continue;
+            }
+        }
+        if key == part(0) {
+            remarks.push(format!(
+                "the nodes need the label {key}, like the attribute of the slaves"
+            ));
+        } else if let Some(slaves) = slaves.filter(|_| key == "kubernetes.io/hostname") {
+            remarks.push(format!(
+                "it names the Mesos slave {slaves}: replace that by the label {key} of the slave's node, otherwise no node matches"
+            ));
+        }
+    }
+    let required = "requiredDuringSchedulingIgnoredDuringExecution";
+    if !apart.is_empty() {
+        pod["affinity"]["podAntiAffinity"][required] = json!(apart);
+    }
+    if !together.is_empty() {
+        pod["affinity"]["podAffinity"][required] = json!(together);
+    }
+    if !nodes.is_empty() {
+        let terms = json!([{"matchExpressions": nodes}]);
+        pod["affinity"]["nodeAffinity"][required] = json!({"nodeSelectorTerms": terms});
+    }
+    if !spread.is_empty() {
+        pod["topologySpreadConstraints"] = json!(spread);
+    }
+}
+
+/// The values that a pattern matches, if it is a plain list such as `a|b`. Dots, as in host names, are taken literally.
+fn alternatives(pattern: &str) -> Option<Vec<&str>> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    let is_plain = |value: &&str| !value.is_empty() && value.chars().all(is_allowed);
+    let values: Vec<_> = pattern.trim_matches(['^', '$', '(', ')']).split('|').collect();
+    values.iter().all(is_plain).then_some(values)
+}

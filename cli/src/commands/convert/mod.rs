@@ -1,0 +1,186 @@
+//! Converts Marathon's apps and pods to Deployments, Services and other objects of Kubernetes.
+
+mod constraints;
+mod container;
+mod credentials;
+mod folder;
+mod ingress;
+mod objects;
+mod pod;
+mod ports;
+mod probes;
+mod remarks;
+mod services;
+mod volumes;
+mod workload;
+
+use std::path::PathBuf;
+
+use anyhow::{Error, Result, anyhow, bail};
+use clap::Args;
+use k8s_openapi::api::core::v1::{EnvFromSource, SecretEnvSource};
+use serde_json::{Map, Value, json};
+
+use self::folder::{Folder, Output, TITLE};
+use self::objects::{Converted, convert};
+use self::services::Services;
+use self::workload::Workload;
+use crate::cluster::cloud::Selection;
+use crate::marathon::apps::App;
+use crate::marathon::definition::definition;
+use crate::marathon::names::Names;
+use crate::marathon::schema::is_pod;
+use crate::marathon::secrets::{Secrets, secret_name};
+use crate::marathon::source::{Source, only};
+use crate::output::json::fields;
+use crate::output::yaml::{comment, document};
+
+/// Options of `convert`.
+#[derive(Debug, Args)]
+pub struct Convert {
+    #[command(flatten)]
+    source: Source,
+    #[command(flatten)]
+    secrets: Secrets,
+    /// Writes a file for each app to this folder, instead of standard output. Environments with their own versions of the same apps, such
+    /// as production and staging, get their own folders below it, also for --secrets.
+    #[arg(long, value_name = "FOLDER")]
+    to: Option<PathBuf>,
+}
+
+impl Convert {
+    /// Prints a Deployment for each app, and the objects that belong to it, or writes them to files. Fails in the end if one of the apps
+    /// cannot run on Kubernetes, or does not exist.
+    pub async fn run(&self, selection: &Selection) -> Result<()> {
+        let mut obstacles = Vec::new();
+        if let Some(folder) = &self.to {
+            let environments = self.source.environments(selection).await?;
+            let mut folder = Folder::new(folder, &self.secrets);
+            let message = |error: Error| format!("{error:#}");
+            let mut has_secrets = false;
+            for environment in &environments {
+                for output in self.convert(&environment.apps, &mut obstacles) {
+                    has_secrets |= !output.secrets.is_empty();
+                    let written = folder.write(&environment.folder, &output);
+                    obstacles.extend(written.err().map(message));
+                }
+            }
+            self.secrets.explain(has_secrets);
+            if self.source.has_all() {
+                obstacles.extend(folder.list_old_files().err().map(message));
+            }
+            obstacles.extend(
+                self.source
+                    .unknown(environments.iter().flat_map(|environment| &environment.apps)),
+            );
+        } else {
+            let apps = only(self.source.environments(selection).await?);
+            let apps = apps.map_err(|error| anyhow!("{error}, or convert them all with --to FOLDER"))?;
+            let outputs = self.convert(&apps, &mut obstacles);
+            let secrets: Vec<_> = outputs
+                .iter()
+                .flat_map(|output| &output.secrets)
+                .cloned()
+                .collect();
+            self.secrets.write(&secrets)?;
+            print!(
+                "{}",
+                outputs.into_iter().map(|output| output.yaml).collect::<String>()
+            );
+            obstacles.extend(self.source.unknown(apps.iter()));
+        }
+        if !obstacles.is_empty() {
+            bail!("{}", obstacles.join("\n"));
+        }
+        Ok(())
+    }
+
+    /// Converts the selected ones of these apps, which are all of an environment.
+    fn convert(&self, apps: &[App], obstacles: &mut Vec<String>) -> Vec<Output> {
+        let mut names = Names::new(apps, []);
+        let workloads = apps.iter().map(|app| (app, names.of_service(app), read(app)));
+        let workloads: Vec<_> = workloads.collect();
+        let mut services = Services::default();
+        for (app, name, workload) in &workloads {
+            let is_converted = self.source.has(app) && convert(workload, name).is_ok();
+            services.add(workload, name, is_converted);
+        }
+        let selected = workloads.into_iter().filter(|(app, ..)| self.source.has(app));
+        let output = |(app, name, mut workload): (&App, String, Workload)| {
+            let (mut secrets, mut remarks) = (Vec::new(), Vec::new());
+            let is_single = workload.containers.len() == 1;
+            for container in &mut workload.containers {
+                remarks.extend(on_shared_variables(app, &container.app, &services));
+                remarks.extend(services.replace_addresses(&mut container.app));
+                let declared = app.declared.as_ref().map(|declared| &declared.spec.config_from);
+                container.config_from = declared.cloned().unwrap_or_default();
+                let owner = if is_single {
+                    name.clone()
+                } else {
+                    format!("{name}-{}", container.name)
+                };
+                let secret_name = secret_name(&owner, &container.config_from);
+                if let Some(secret) = self.secrets.take(&mut container.app, &secret_name) {
+                    secrets.push(secret);
+                    let secret_ref = Some(SecretEnvSource {
+                        name: secret_name,
+                        ..SecretEnvSource::default()
+                    });
+                    container.config_from.push(EnvFromSource {
+                        secret_ref,
+                        ..EnvFromSource::default()
+                    });
+                }
+            }
+            match convert(&workload, &name) {
+                Ok(Converted {
+                    objects,
+                    remarks: others,
+                }) => {
+                    remarks.extend(others);
+                    let remarks = remarks.iter().map(|remark| comment(&format!("- {remark}")));
+                    let yaml = [comment(&format!("{TITLE}{}", app.id()))].into_iter();
+                    let yaml = yaml.chain(remarks).chain(objects.iter().map(document)).collect();
+                    Some(Output { name, yaml, secrets })
+                }
+                Err(obstacle) => {
+                    obstacles.push(format!(
+                        "{} cannot run on Kubernetes as it is: {obstacle}",
+                        app.id()
+                    ));
+                    None
+                }
+            }
+        };
+        selected.filter_map(output).collect()
+    }
+}
+
+fn read(app: &App) -> Workload {
+    let definition = definition(app);
+    if is_pod(&definition) {
+        return pod::read(&definition);
+    }
+    let mut workload = Workload::from_app(definition);
+    if let Some(declared) = &app.declared {
+        workload.keep_service_of(declared);
+    }
+    workload
+}
+
+/// Remarks on addresses of the old estate in variables that come from Secrets and ConfigMaps, where they stay as they are. `own` has the
+/// app's other variables.
+fn on_shared_variables(app: &App, own: &Value, services: &Services) -> Vec<String> {
+    let shared = fields(&app.shown["env"]).filter(|(name, _)| own["env"][*name].is_null());
+    let shared: Map<_, _> = shared
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect();
+    let remarks = services.replace_addresses(&mut json!({"env": shared}));
+    let remarks = remarks.into_iter();
+    remarks
+        .map(|remark| format!("{remark}; the value comes from a Secret or ConfigMap: change it there"))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests;

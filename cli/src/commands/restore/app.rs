@@ -1,0 +1,130 @@
+//! Restores one app through Marathon's API, which leaves everything else running and checks the app against the others.
+
+use std::env::temp_dir;
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use mesoscloud_marathon_api::record;
+use reqwest::Method;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use super::copy::Copier;
+use super::plan::{self, Consent, Lines, Outlook};
+use crate::backup::archive::Archive;
+use crate::backup::inventory::{Inventory, Writer};
+use crate::backup::save;
+use crate::backup::session::Route;
+use crate::backup::snapshot::Snapshot;
+use crate::backup::{marathon, objects};
+use crate::cluster::cloud::{Cloud, request_json};
+use crate::output::json::items;
+use crate::output::text::{escaped, escaped_lines};
+
+/// The record of an app. Its fields stay as they are, also those of a later release.
+#[derive(Deserialize)]
+struct Stored {
+    app: Map<String, Value>,
+}
+
+pub async fn restore(
+    cloud: &Cloud,
+    archive: &Archive,
+    id: &str,
+    copier: &Copier<'_>,
+    consent: Consent,
+    is_dry_run: bool,
+) -> Result<()> {
+    if let Some(obstacle) = save::wrong_state(&cloud.object) {
+        bail!("no single app is restored, because {obstacle}");
+    }
+    let archived = Inventory::read(archive.nodes()?, marathon::path(&archive.cloud()?))?;
+    let wanted = definition(&archived, id)?.with_context(|| format!("the archive has no app {id}"))?;
+    let path = marathon::path(&cloud.object);
+    let nodes = Snapshot::read(Route::Forwarded(cloud), path, &temp_dir()).await?;
+    let now = Inventory::read(nodes.nodes(), path)?;
+    let exists = now.apps.contains_key(id);
+    let differs = definition(&now, id).ok().flatten().as_ref() != Some(&wanted);
+    let created = objects::of_app(objects::missing(&cloud.client, &cloud.object, archive).await?, id);
+    let outlook = Outlook::of(cloud, archive, &created).await?;
+
+    let mut lines = Lines::new(true);
+    if differs {
+        lines.say(
+            if exists { "sets back" } else { "brings back" },
+            &format!("the app {id}"),
+        );
+    }
+    lines.add("creates", "object", outlook.created.iter());
+    let changes = if lines.text.is_empty() {
+        format!("The cloud has {id} as it is in the archive already.\n")
+    } else {
+        format!("Restoring {id} into {}\n{}", outlook.cloud, lines.text)
+    };
+    print!(
+        "{}",
+        escaped_lines(&(plan::origin(&archive.manifest, &archived) + &changes))
+    );
+    ensure!(
+        !differs || !outlook.resends(id, false),
+        "{id} has a MarathonApp with drift: Correct, so the operator would undo this at once: change the MarathonApp instead"
+    );
+    let is_refused = differs && exists && !consent.replace;
+    let refusal =
+        format!("the cloud has another definition of {id}: with --replace, this command saves it first");
+    if is_dry_run {
+        if is_refused {
+            println!("This would be refused, because {refusal}");
+        }
+        return Ok(());
+    }
+    ensure!(!is_refused, refusal);
+    if differs {
+        // POST fails if somebody has created the app meanwhile.
+        let (method, route) = if exists {
+            let force = cancels_deployment(cloud, id).await?;
+            copier.save(path, &nodes, Some(id)).await?;
+            (
+                Method::PUT,
+                format!("/v2/apps{id}?partialUpdate=false&force={force}"),
+            )
+        } else {
+            (Method::POST, "/v2/apps".to_owned())
+        };
+        let (_forward, request) = cloud.marathon(method, &route)?;
+        let sent = request_json(request.json(&wanted)).await;
+        sent.with_context(|| format!("Marathon does not accept {id}"))?;
+        println!("{}", escaped(&format!("Marathon deploys {id}")));
+    }
+    objects::create(&cloud.client, &created).await
+}
+
+/// Whether a deployment of the app has to be cancelled, such as that of a bad release. One that changes other apps too is left alone.
+async fn cancels_deployment(cloud: &Cloud, id: &str) -> Result<bool> {
+    let deployments = cloud.request_marathon(Method::GET, "/v2/deployments").await?;
+    let affected =
+        items(&deployments).map(|deployment| items(&deployment["affectedApps"]).collect::<Vec<_>>());
+    let own: Vec<_> = affected
+        .filter(|apps| apps.iter().any(|app| *app == id))
+        .collect();
+    ensure!(
+        own.iter().all(|apps| apps.len() == 1),
+        "Marathon is deploying {id} together with other apps: wait for that deployment, or cancel it in Marathon"
+    );
+    Ok(!own.is_empty())
+}
+
+/// The definition of an app, as a request has it.
+fn definition(inventory: &Inventory, id: &str) -> Result<Option<Map<String, Value>>> {
+    let Some(stored) = inventory.apps.get(id) else {
+        return Ok(None);
+    };
+    ensure!(
+        inventory.writers.contains(&Writer::MesosCloud),
+        "only the original Marathon can read its apps: restore the archive into another cloud, and use `kubectl mesos export` there"
+    );
+    let Stored { mut app } =
+        record::decode(stored).map_err(|why| anyhow!("{id} cannot be read, because {why}"))?;
+    // With a version, a request would mean a rollback.
+    app.retain(|field, _| !["version", "versionInfo"].contains(&field.as_str()));
+    Ok(Some(app))
+}

@@ -1,0 +1,101 @@
+//! The names of apps in Kubernetes.
+
+use std::collections::BTreeSet;
+
+use kube::ResourceExt;
+use mesoscloud_common::app::service::{LONGEST_NAME, service_name};
+
+use super::apps::App;
+
+/// Chooses the names of apps in Kubernetes.
+#[derive(Debug, Default)]
+pub struct Names(BTreeSet<String>);
+
+impl Names {
+    /// For these apps. Apps with a MarathonApp keep its name; the others get names that are not `taken`.
+    pub fn new(apps: &[App], taken: impl IntoIterator<Item = String>) -> Self {
+        let declared = apps.iter().filter_map(|app| app.declared.as_ref());
+        Self(declared.map(ResourceExt::name_any).chain(taken).collect())
+    }
+
+    /// The name of an app's MarathonApp.
+    pub fn of(&mut self, app: &App) -> String {
+        match &app.declared {
+            Some(declared) => declared.name_any(),
+            None => self.unused(app.id()),
+        }
+    }
+
+    /// The name of an app's Service, for which stricter rules apply than for a MarathonApp.
+    pub fn of_service(&mut self, app: &App) -> String {
+        let name = self.of(app);
+        let is_valid = !name.contains('.')
+            && name.len() <= LONGEST_NAME
+            && name.starts_with(|first: char| first.is_ascii_lowercase());
+        if is_valid { name } else { self.unused(&name) }
+    }
+
+    /// A name that is not in use yet and is also valid for a Service: `/shop/Web.v2` becomes `shop-web-v2`.
+    fn unused(&mut self, id: &str) -> String {
+        let cut = |length| service_name(id, length);
+        let mut free = cut(LONGEST_NAME);
+        let mut number = 1;
+        while !self.0.insert(free.clone()) {
+            number += 1;
+            let end = format!("-{number}");
+            free = cut(LONGEST_NAME - end.len()) + &end;
+        }
+        free
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mesoscloud_crds::MarathonApp;
+    use serde_json::json;
+
+    use super::*;
+    use crate::marathon::apps::read;
+
+    #[test]
+    fn each_app_has_a_name_of_its_own() {
+        let mut names = Names::default();
+        let free = ["/shop/web", "/shop-Web", "/shop/web-2", "/2048"].map(|id| names.unused(id));
+        assert_eq!(free, ["shop-web", "shop-web-2", "shop-web-2-2", "app-2048"]);
+        let long = "x".repeat(80);
+        for _ in 0..2 {
+            assert_eq!(names.unused(&long).len(), LONGEST_NAME);
+        }
+    }
+
+    /// The MarathonApp of this name, with the app `front`.
+    fn marathon_app(name: &str) -> MarathonApp {
+        let declared = json!({
+            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name},
+            "spec": {"cloudRef": {"name": "blue"}, "app": {"id": "front/"}},
+        });
+        serde_json::from_value(declared).unwrap()
+    }
+
+    #[test]
+    fn an_app_keeps_the_name_of_its_marathon_app() {
+        let shown = json!({"apps": [{"id": "/shop"}, {"id": "/front"}]});
+        let apps = read(shown, &[marathon_app("shop")]).unwrap();
+        let mut names = Names::new(&apps, ["shop-2".to_owned()]);
+        let named: Vec<_> = apps.iter().map(|app| (app.id(), names.of(app))).collect();
+        let expected = [("/front", "shop"), ("/shop", "shop-3")];
+        assert_eq!(named, expected.map(|(id, name)| (id, name.to_owned())));
+    }
+
+    #[test]
+    fn a_service_has_a_name_that_kubernetes_accepts() {
+        let app = |name: &str| App {
+            shown: json!({}),
+            declared: Some(marathon_app(name)),
+        };
+        let apps = ["shop.web", "shop-web", "2048"].map(app);
+        let mut names = Names::new(&apps, []);
+        let named = apps.each_ref().map(|app| names.of_service(app));
+        assert_eq!(named, ["shop-web-2", "shop-web", "app-2048"]);
+    }
+}
