@@ -10,7 +10,7 @@ SHELL := $(if $(TOOLS),/bin/bash,e2e/testbed/toolbox)
 help down clean: SHELL := /bin/bash
 # This needs nothing but Rust.
 quick: SHELL := $(if $(shell command -v cargo),/bin/bash,$(SHELL))
-.PHONY: help up cloud down quick check test soak release bench-failover bench-scale chaos dist docs clean
+.PHONY: help up cloud down quick check test soak release bench-apps bench-failover bench-scale chaos dist docs clean
 
 TESTBED := e2e/testbed
 CACHE := $(or $(MESOSCLOUD_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/mesoscloud)
@@ -62,6 +62,9 @@ soak: ## Run the slow tests, which takes hours and empties the testbed's Docker;
 release:
 	@$(TESTBED)/up tests release
 	$(MAKE) --no-print-directory cloud
+
+bench-apps: up ## Measure the proxy for apps: failed requests, speed and memory; takes 15 minutes
+	@$(TESTBED)/bench-apps
 
 bench-failover: release ## Measure how long requests wait when a leader dies; takes 45 minutes
 	@cargo run --release --bin bench-failover

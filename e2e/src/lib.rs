@@ -4,6 +4,7 @@
 //! pod to `target/e2e/`. In the end it always runs the clean-up that the steps have deferred.
 
 pub mod agent;
+pub mod apps_lab;
 pub mod cloud;
 pub mod cluster;
 pub mod command;
@@ -17,6 +18,7 @@ pub mod http;
 pub mod images;
 pub mod load;
 pub mod marathon;
+pub mod marathon_app;
 pub mod mesos;
 pub mod node;
 pub mod objects;

@@ -7,12 +7,12 @@ use crate::{Context as _, Fixture, Result, SAMPLE_NAMESPACE, node};
 
 /// The clients run while this file exists on the node, and append the status of each response to it.
 const LOG: &str = "/tmp/e2e-requests";
-/// Two clients of the address `$0` that write to `$1`: one keeps its connection, and one opens a new one for each request.
+/// Two clients of the address `$0` that send `$2` requests a second each, and write to `$1`: one keeps its connection, and one opens a new one for each request.
 const CLIENTS: &str = r#"
     : >"$1"
     for header in "Connection: keep-alive" "Connection: close"; do
         while [ -e "$1" ]; do
-            curl -s -m 20 --rate 20/s -H "$header" -o /dev/null -w '%{http_code} %{errormsg}\n' "http://$0/?[1-100]"
+            curl -s -m 20 --rate "$2/s" -H "$header" -o /dev/null -w '%{http_code} %{errormsg}\n' "http://$0/?[1-100]"
         done >>"$1" 2>&1 </dev/null &
     done >/dev/null 2>&1"#;
 
@@ -22,6 +22,11 @@ pub struct Requests(());
 impl Requests {
     /// Starts clients of the first port of this Service of the sample cloud's namespace, when that responds.
     pub async fn start(fixture: &Fixture, service: &str) -> Result<Self> {
+        Self::start_at_rate(fixture, service, 20).await
+    }
+
+    /// The same, where each client sends up to this many requests a second.
+    pub async fn start_at_rate(fixture: &Fixture, service: &str, rate: u32) -> Result<Self> {
         let service = fixture
             .cluster
             .api::<Service>(SAMPLE_NAMESPACE)
@@ -36,12 +41,12 @@ impl Requests {
         })
         .await?;
         fixture.defer(async { node::run(&["rm", "-f", LOG], "").await.map(drop) });
-        node::run(&["sh", "-c", CLIENTS, &address, LOG], "").await?;
+        node::run(&["sh", "-c", CLIENTS, &address, LOG, &rate.to_string()], "").await?;
         Ok(Self(()))
     }
 
-    /// Waits for some more responses, and fails the test if any request has failed so far.
-    pub async fn assert_none_failed(&self, during: &str) -> Result {
+    /// Waits for some more responses. Returns how many requests have ended so far, and the results of those that have failed.
+    pub async fn results(&self) -> Result<(usize, Vec<String>)> {
         let log = async || node::run(&["cat", LOG], "").await;
         // Each client writes its results in blocks of a hundred.
         let needed = log().await?.lines().count() + 200;
@@ -52,11 +57,16 @@ impl Requests {
                 .ok_or_else(String::new))
         })
         .await?;
-        let failures: Vec<_> = log.lines().filter(|line| !line.starts_with("200")).collect();
+        let failures = log.lines().filter(|line| !line.starts_with("200"));
+        Ok((log.lines().count(), failures.map(str::to_owned).collect()))
+    }
+
+    /// Fails the test if any request has failed so far.
+    pub async fn assert_none_failed(&self, during: &str) -> Result {
+        let (sent, failures) = self.results().await?;
         println!(
-            "{during}: {} of {} requests have failed so far",
-            failures.len(),
-            log.lines().count()
+            "{during}: {} of {sent} requests have failed so far",
+            failures.len()
         );
         assert!(failures.is_empty(), "{during}: {failures:?}");
         Ok(())

@@ -22,6 +22,7 @@ async fn the_samples_and_their_objects_are_accepted_whole() {
     // `rendered` has what `render` prints for each sample.
     for directory in [
         "manifests",
+        "manifests/mesos-dns",
         "manifests/operator",
         "operator/tests/contract/rendered",
     ] {

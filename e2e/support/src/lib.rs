@@ -8,6 +8,7 @@
 )]
 
 pub mod api_server;
+pub mod haproxy;
 pub mod http;
 pub mod marathon;
 pub mod mesos;

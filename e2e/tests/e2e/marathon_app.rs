@@ -1,24 +1,21 @@
 //! Proves that Marathon runs the apps of MarathonApps: they are created, become healthy, can be reached at the addresses in the status, and
 //! scale; changes by others are reverted, and an app is deleted with its MarathonApp.
 
-use std::time::Duration;
-
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
-use mesoscloud_crds::{MarathonApp, MarathonAppStatus};
+use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::cluster::ignore_not_found;
 use mesoscloud_e2e::command;
 use mesoscloud_e2e::http::{get, request};
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
-use mesoscloud_e2e::wait::{eventually, wait_for_object};
+use mesoscloud_e2e::marathon_app::wait_for;
+use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{MARATHON, Result, SAMPLE_NAME, SAMPLE_NAMESPACE, docker, test};
 use serde_json::json;
 
 use crate::assert_contains_all;
 
-/// Time for Marathon to carry out a change, also while another Marathon begins to lead.
-const TIMEOUT: Duration = Duration::from_secs(180);
 const ID: &str = "/e2e-declared";
 
 #[test]
@@ -145,25 +142,4 @@ pub async fn create(apps: &Api<MarathonApp>, name: &str, cloud: &str) -> Result 
     apps.create(&PostParams::default(), &serde_json::from_value(app)?)
         .await?;
     Ok(())
-}
-
-/// Waits until the condition is true for this reason and so many instances run; returns the status.
-pub async fn wait_for(
-    apps: &Api<MarathonApp>,
-    name: &str,
-    type_: &str,
-    reason: &str,
-    instances: i32,
-) -> Result<MarathonAppStatus> {
-    let what = format!("has {instances} instances and the condition {type_} ({reason})");
-    wait_for_object(apps.clone(), name, &what, TIMEOUT, |app| {
-        let app = app?;
-        let status = app.status.clone()?;
-        let is_current =
-            status.observed_generation == app.metadata.generation && status.instances == instances;
-        let mut conditions = status.conditions.iter();
-        let holds = conditions.any(|c| c.type_ == type_ && c.status == "True" && c.reason == reason);
-        (is_current && holds).then_some(status)
-    })
-    .await
 }

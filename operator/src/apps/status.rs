@@ -84,14 +84,9 @@ pub fn status_event(
     before: Option<&MarathonAppStatus>,
     after: &MarathonAppStatus,
 ) -> Option<(String, bool, String)> {
-    let stalled = |status: &MarathonAppStatus| {
-        let mut conditions = status.conditions.iter();
-        let stalled = conditions.find(|condition| condition.type_ == STALLED && condition.status == "True");
-        stalled.map(|condition| condition.reason.clone())
-    };
     let was_ready = before.is_some_and(MarathonAppStatus::is_ready);
-    let obstacle = stalled(after);
-    let warns = if obstacle.is_some() && obstacle != before.and_then(stalled) {
+    let obstacle = stalled_reason(after);
+    let warns = if obstacle.is_some() && obstacle != before.and_then(stalled_reason) {
         true
     } else if was_ready != after.is_ready() {
         was_ready
@@ -101,6 +96,13 @@ pub fn status_event(
     let mut conditions = after.conditions.iter();
     let ready = conditions.find(|condition| condition.type_ == READY)?;
     Some((ready.reason.clone(), warns, ready.message.clone()))
+}
+
+/// Why the app needs a person, if it does.
+pub fn stalled_reason(status: &MarathonAppStatus) -> Option<&str> {
+    let mut conditions = status.conditions.iter();
+    let stalled = conditions.find(|condition| condition.type_ == STALLED && condition.status == "True");
+    stalled.map(|condition| condition.reason.as_str())
 }
 
 /// Whether the app serves in the current version of its MarathonApp, according to the status.

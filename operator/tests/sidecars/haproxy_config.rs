@@ -57,7 +57,7 @@ fn haproxy_accepts_every_configuration_without_a_warning() {
                 std::fs::write(path("certificate.pem"), pem).unwrap();
             }
             std::fs::write(path("haproxy.cfg"), cfg).unwrap();
-            let output = Command::new(&*program::HAPROXY)
+            let output = Command::new(&*mesoscloud_support::haproxy::HAPROXY)
                 .envs(program::environment(mounted))
                 .args(["-c", "-f"])
                 .arg(path("haproxy.cfg"))

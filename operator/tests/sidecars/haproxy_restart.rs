@@ -5,13 +5,13 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use mesoscloud_sidecars::haproxy::{Kind, LISTENERS_SOCKET, RUN_DIR, command};
+use mesoscloud_support::haproxy::HAPROXY;
 use rustix::process::Signal;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::proxy_lab::program::HAPROXY;
 use crate::proxy_lab::{Lab, request};
 use crate::{PATIENCE, eventually, free_port, send_signal};
 

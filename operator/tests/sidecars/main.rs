@@ -2,7 +2,6 @@
 #![allow(missing_docs, clippy::unwrap_used, clippy::panic)] // tests
 
 mod agent_supervisor;
-mod apps_lab;
 mod endless_responses;
 mod guard;
 mod haproxy_config;

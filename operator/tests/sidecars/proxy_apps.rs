@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use mesoscloud_common::reach::Cluster;
+use mesoscloud_e2e::apps_lab::{Client, Marathon, Proxy, Task, app};
 use mesoscloud_sidecars::haproxy::AppsSettings;
 use mesoscloud_support::http;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use crate::apps_lab::{Client, Lab, Task, app};
 use crate::free_port;
 
 fn settings() -> AppsSettings {
@@ -26,13 +26,14 @@ fn healthy(tasks: &[Task]) -> Vec<Value> {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_get_fails_while_tasks_die_and_haproxy_reloads() {
     let (port, mut tasks) = (free_port(), vec![Task::start("a").await, Task::start("b").await]);
-    let lab = Lab::start(settings(), &[app("/web", port, "HTTP", &healthy(&tasks))]).await;
+    let marathon = Marathon::start(&[app("/web", port, "HTTP", &healthy(&tasks))]).await;
+    let proxy = Proxy::start(settings(), &marathon.address).await;
     let (is_over, mut clients) = (Arc::new(AtomicBool::new(false)), JoinSet::new());
     for (port, keeps_alive) in [
         (port, true),
         (port, false),
-        (lab.http_port, true),
-        (lab.http_port, false),
+        (proxy.http_port, true),
+        (proxy.http_port, false),
     ] {
         let is_over = is_over.clone();
         clients.spawn(async move {
@@ -49,8 +50,8 @@ async fn no_get_fails_while_tasks_die_and_haproxy_reloads() {
     for round in 0..20 {
         if round % 5 == 4 {
             // The app's only task dies.
-            lab.put(app("/web", port, "HTTP", &healthy(&tasks[1..])));
-            lab.routes("/web", |routes| routes.tasks == 1).await;
+            marathon.put(app("/web", port, "HTTP", &healthy(&tasks[1..])));
+            proxy.routes("/web", |routes| routes.tasks == 1).await;
             tasks.remove(0);
         }
         // Marathon learns of a death only after the proxy's clients have.
@@ -59,17 +60,18 @@ async fn no_get_fails_while_tasks_die_and_haproxy_reloads() {
         while tasks.len() < 2 {
             tasks.push(Task::start(&format!("t{round}-{}", tasks.len())).await);
         }
-        lab.put(app("/web", port, "HTTP", &healthy(&tasks)));
+        marathon.put(app("/web", port, "HTTP", &healthy(&tasks)));
         if round % 4 == 0 {
             let other = format!("/other{round}");
-            lab.put(app(&other, free_port(), "TCP", &[]));
-            lab.routes(&other, |_| true).await;
+            marathon.put(app(&other, free_port(), "TCP", &[]));
+            proxy.routes(&other, |_| true).await;
         }
         let newest = Ok(tasks[1].name.clone());
-        lab.wait_until("the new task responds", async || {
-            Client::new(port).get("", "/").await == newest
-        })
-        .await;
+        proxy
+            .wait_until("the new task responds", async || {
+                Client::new(port).get("", "/").await == newest
+            })
+            .await;
     }
     is_over.store(true, Ordering::Relaxed);
     for results in clients.join_all().await {
@@ -86,48 +88,48 @@ async fn no_get_fails_while_tasks_die_and_haproxy_reloads() {
 async fn tasks_change_without_a_reload_and_stay_while_their_health_is_unknown() {
     let (port, a, b) = (free_port(), Task::start("a").await, Task::start("b").await);
     let web = |of_a, of_b| app("/web", port, "TCP", &[a.shown(of_a), b.shown(of_b)]);
-    let mut lab = Lab::start(settings(), &[web(Some(true), None)]).await;
-    let (worker, listings) = (lab.worker().await, lab.marathon.lock().unwrap().listings);
-    assert_eq!(lab.responders(port).await, "a");
-    lab.put(web(Some(false), Some(true)));
-    lab.wait_until_served_by(port, "b").await;
-    assert_eq!(
-        lab.marathon.lock().unwrap().listings,
-        listings,
-        "only that app was read"
-    );
+    let marathon = Marathon::start(&[web(Some(true), None)]).await;
+    let mut proxy = Proxy::start(settings(), &marathon.address).await;
+    let (worker, listings) = (proxy.worker().await, marathon.listings());
+    assert_eq!(proxy.responders(port).await, "a");
+    marathon.put(web(Some(false), Some(true)));
+    proxy.wait_until_served_by(port, "b").await;
+    assert_eq!(marathon.listings(), listings, "only that app was read");
     let is_deleted = async || {
-        lab.command("show servers state web:0:tcp")
+        proxy
+            .command("show servers state web:0:tcp")
             .await
             .unwrap()
             .matches(" 127.0.0.1:")
             .count()
             == 1
     };
-    lab.wait_until("the former server is deleted", is_deleted).await;
+    proxy.wait_until("the former server is deleted", is_deleted).await;
 
     // Another Marathon begins to lead, and the agent is restarted meanwhile.
-    lab.set_away(true);
-    lab.put(web(None, None));
-    lab.restart_agent().await;
-    lab.wait_until("the proxy is ready", async || lab.status.ready().0)
+    marathon.set_away(true);
+    marathon.put(web(None, None));
+    proxy.restart_agent().await;
+    proxy
+        .wait_until("the proxy is ready", async || proxy.status.ready().0)
         .await;
-    assert_eq!(lab.responders(port).await, "b");
-    lab.set_away(false);
-    lab.routes("/web", |routes| routes.tasks == 1).await;
-    assert_eq!(lab.responders(port).await, "b");
-    assert_eq!(lab.worker().await, worker);
+    assert_eq!(proxy.responders(port).await, "b");
+    marathon.set_away(false);
+    proxy.routes("/web", |routes| routes.tasks == 1).await;
+    assert_eq!(proxy.responders(port).await, "b");
+    assert_eq!(proxy.worker().await, worker);
 
-    lab.put(web(Some(true), Some(false)));
-    lab.wait_until_served_by(port, "a").await;
-    lab.restart_haproxy().await;
-    lab.wait_until_served_by(port, "a").await;
+    marathon.put(web(Some(true), Some(false)));
+    proxy.wait_until_served_by(port, "a").await;
+    proxy.restart_haproxy().await;
+    proxy.wait_until_served_by(port, "a").await;
     assert!(
-        lab.status
+        proxy
+            .status
             .metrics()
             .contains("mesoscloud_proxy_app_tasks{app=\"/web\"} 1")
     );
-    let metrics = http::get(lab.admin_port, "/metrics").await.unwrap().body;
+    let metrics = http::get(proxy.admin_port, "/metrics").await.unwrap().body;
     assert!(
         metrics.contains("haproxy_backend_sessions_total{proxy=\"web:0:tcp\"}")
             && !metrics.contains("haproxy_server_")
@@ -163,17 +165,18 @@ async fn hosts_and_ports_lead_to_the_oldest_app_that_claims_them() {
         labelled(&new, "2", port, host.clone()),
         labelled(&api, "3", occupied.local_addr().unwrap().port(), path),
     ];
-    let mut lab = Lab::start(settings(), &apps).await;
+    let marathon = Marathon::start(&apps).await;
+    let mut proxy = Proxy::start(settings(), &marathon.address).await;
     // The older app is updated, and an agent starts that has not seen its creation.
-    lab.put(labelled(&old, "4", port, host));
-    lab.restart_agent().await;
-    let refusals = lab.routes("/shop/new", |_| true).await.refusals.join("; ");
+    marathon.put(labelled(&old, "4", port, host));
+    proxy.restart_agent().await;
+    let refusals = proxy.routes("/shop/new", |_| true).await.refusals.join("; ");
     assert!(
         refusals.contains("the host shop.example belongs to the app /shop/old"),
         "{refusals}"
     );
-    assert!(lab.routes("/shop/api", |_| true).await.refusals[0].contains("own pod uses the service port"));
-    assert_eq!(lab.responders(port).await, "old");
+    assert!(proxy.routes("/shop/api", |_| true).await.refusals[0].contains("own pod uses the service port"));
+    assert_eq!(proxy.responders(port).await, "old");
     for (host, path, expected) in [
         ("shop.example", "/", Some("old")),
         ("SHOP.example.:80", "/api/v1?x", Some("api")),
@@ -181,7 +184,7 @@ async fn hosts_and_ports_lead_to_the_oldest_app_that_claims_them() {
         ("new.shop.example", "/api", Some("new")),
         ("shop.example.org", "/", None),
     ] {
-        let found = Client::new(lab.http_port).get(host, path).await;
+        let found = Client::new(proxy.http_port).get(host, path).await;
         // HAProxy may refuse a host with a slash, but it must not take it for a path.
         let found = found
             .as_deref()
@@ -189,8 +192,8 @@ async fn hosts_and_ports_lead_to_the_oldest_app_that_claims_them() {
             .filter(|name| !host.contains('/') || *name != "old");
         assert_eq!(found, expected, "{host} {path}");
     }
-    lab.delete("/shop/old");
-    lab.wait_until_served_by(port, "new").await;
+    marathon.delete("/shop/old");
+    proxy.wait_until_served_by(port, "new").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -198,14 +201,16 @@ async fn a_task_of_an_external_cluster_has_to_be_in_an_allowed_network() {
     let task = Task::start("a").await;
     let reach = Some(("10.1.0.0/16".parse().unwrap(), Cluster::default()));
     let apps = [app("/web", free_port(), "TCP", &[task.shown(Some(true))])];
-    let lab = Lab::start(AppsSettings { reach, ..settings() }, &apps).await;
-    let routes = lab.routes("/web", |_| true).await;
+    let marathon = Marathon::start(&apps).await;
+    let proxy = Proxy::start(AppsSettings { reach, ..settings() }, &marathon.address).await;
+    let routes = proxy.routes("/web", |_| true).await;
     assert!(
         routes.tasks == 0 && routes.refusals[0].contains("is a loopback"),
         "{routes:?}"
     );
     assert!(
-        !lab.command("show servers state web:0:tcp")
+        !proxy
+            .command("show servers state web:0:tcp")
             .await
             .unwrap()
             .contains(" 127.0.0.1:")

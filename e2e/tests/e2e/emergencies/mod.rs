@@ -10,12 +10,12 @@ use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::cluster::ignore_not_found;
 use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
+use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Result, SAMPLE_NAME, operator, test};
 use serde_json::json;
 
 pub use self::reader::Reader;
-use crate::marathon_app::wait_for;
 
 /// The page calls it `hello`.
 const APP: &str = "e2e-emergency";

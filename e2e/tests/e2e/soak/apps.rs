@@ -11,13 +11,14 @@ use mesoscloud_crds::{MarathonApp, MarathonAppStatus};
 use mesoscloud_e2e::cloud::fixed_node_ports;
 use mesoscloud_e2e::cluster::ignore_not_found;
 use mesoscloud_e2e::marathon::Marathon;
+use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::operator::{AuditLog, Request, provoke_repair};
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Context as _, Error, Result, test};
 use serde_json::json;
 
 use crate::assert_contains_all;
-use crate::marathon_app::{create, wait_for};
+use crate::marathon_app::create;
 
 /// The autoscaler brings an app to its minimum without any metric.
 #[test]

@@ -7,6 +7,7 @@ use mesoscloud_e2e::cloud::{MARATHON_NODE_PORT, fixed_node_ports, small_spec};
 use mesoscloud_e2e::command::kubectl;
 use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{Marathon, web_app};
+use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Cloud, Context as _, Result, SAMPLE_NAME, docker, test};
 use mesoscloud_support::s3::{CREDENTIALS, S3};
@@ -14,7 +15,6 @@ use serde_json::{Value, json};
 
 use crate::assert_contains_all;
 use crate::emergencies::Reader;
-use crate::marathon_app::wait_for;
 
 const PAGE: &str = include_str!("../../../../docs/backup.md");
 

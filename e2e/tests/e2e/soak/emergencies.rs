@@ -11,13 +11,13 @@ use mesoscloud_e2e::cloud::{CONDITION_TIMEOUT, find_endpoint, small_spec};
 use mesoscloud_e2e::cluster::ignore_not_found;
 use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::web_app;
+use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Cloud, Context as _, Fixture, Result, SAMPLE_NAME, node, test};
 use serde_json::{Value, json};
 
 use crate::assert_contains_all;
 use crate::emergencies::Reader;
-use crate::marathon_app::wait_for;
 
 const APP: &str = "hello";
 /// The page calls it so, too.

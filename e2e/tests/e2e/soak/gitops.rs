@@ -5,11 +5,12 @@ use std::path::Path;
 use kube::api::{Patch, PatchParams};
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::images::sample_image;
+use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::{Cloud, Result, command, test};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::marathon_app::{create, wait_for};
+use crate::marathon_app::create;
 
 #[test]
 fn argo_cd_and_flux_see_every_state() -> Result {

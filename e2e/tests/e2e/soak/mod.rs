@@ -8,6 +8,7 @@ mod gitops;
 mod guard;
 mod install;
 mod masters;
+mod mesos_dns;
 mod nodes;
 mod obstacles;
 mod pod_engine;

@@ -26,6 +26,7 @@ pub use self::service::SELECTOR;
 use self::service::{Services, app_of, name_of, ports_service};
 use super::reason;
 use super::report::Reporter;
+use super::status::stalled_reason;
 use crate::runtime::pages::read_object;
 use crate::runtime::store::Watched;
 
@@ -63,11 +64,7 @@ impl Addresses<'_> {
         if has_proxy {
             routes = proxy::routes(client, self.cloud).await?;
         }
-        let shared = ports_service(self.cloud);
-        let live = left
-            .remove(&shared)
-            .map(AsRef::as_ref)
-            .filter(|live| app_of(live).is_none());
+        let live = left.remove(&ports_service(self.cloud)).map(AsRef::as_ref);
         let mut result = match (&routes, live) {
             (Some(routes), _) => services.write_ports(routes, live).await,
             (None, Some(live)) if !has_proxy => services.delete(live).await,
@@ -150,7 +147,8 @@ impl Addresses<'_> {
         }
         self.reporter.report_address(app, address.as_ref()).await?;
         let waits = [reason::SWITCHING, reason::NOT_ROUTED];
-        Ok(address.is_some_and(|address| waits.contains(&address.condition.reason)) && !is_stalled(app))
+        let is_stalled = app.status.as_ref().and_then(stalled_reason).is_some();
+        Ok(address.is_some_and(|address| waits.contains(&address.condition.reason)) && !is_stalled)
     }
 
     /// Apps without a MarathonApp have no conditions, so their problems become events of the cloud.
@@ -182,9 +180,4 @@ impl Addresses<'_> {
             }
         }
     }
-}
-
-fn is_stalled(app: &MarathonApp) -> bool {
-    let mut conditions = app.status.iter().flat_map(|status| &status.conditions);
-    conditions.any(|condition| condition.type_ == "Stalled" && condition.status == "True")
 }

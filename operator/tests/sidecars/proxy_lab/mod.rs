@@ -215,7 +215,7 @@ impl Lab {
             .append(true)
             .open(self.dir.path().join("haproxy.log"))
             .unwrap();
-        let child = Command::new(&*program::HAPROXY)
+        let child = Command::new(&*mesoscloud_support::haproxy::HAPROXY)
             .envs(program::environment(self.access()))
             .args(["-W", "-db", "-S"])
             .arg(format!("{}/master.sock,mode,600", self.dir.path().display()))

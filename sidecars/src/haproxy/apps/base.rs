@@ -24,7 +24,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// The configuration of the apps proxy, whose agent follows the Marathons of this state.
 ///
 /// - Every list of tasks is late, so a refused connection is retried at another task. So is a request that changes nothing, if its task
-///   closes the connection without a response. HAProxy does not repeat one that it has sent on a reused connection, so none is reused.
+///   closes the connection without a response. HAProxy does not repeat one that it fails to write to a reused connection, so none is reused.
 /// - While an app has no task, its connections go to a server that refuses them, and are retried every second: that is how they wait.
 ///   HAProxy does not pause while a backend has several servers, so requests fail if all of those die before Marathon reports it.
 /// - A worker that a reload has replaced no longer learns of new tasks. It passes the last request of each of its clients on to its

@@ -18,6 +18,8 @@ const SETTINGS: [&str; 6] = ["VHOST", "PATH", "PORT", "MODE", "ENABLED", "GROUP"
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Claims {
     pub ports: Vec<PortClaim>,
+    /// Whether a label keeps one of its ports out of the proxy.
+    pub has_disabled_port: bool,
     /// What is invalid, and why.
     pub refusals: Vec<String>,
     pub ignored_labels: Vec<String>,
@@ -63,6 +65,7 @@ impl Claims {
         for (index, port) in ports.iter().enumerate().take(MOST_PORTS) {
             let enabled = app.fields.balancer_label(index, "ENABLED").map(str::to_lowercase);
             let is_enabled = enabled.is_none_or(|text| ["true", "t", "yes", "y"].contains(&text.as_str()));
+            claims.has_disabled_port |= !is_enabled;
             if is_enabled && port.protocols().contains(&"TCP") {
                 claims.add_port(app, index, port);
             }

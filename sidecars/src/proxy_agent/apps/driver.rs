@@ -105,7 +105,11 @@ impl<'a> Driver<'a> {
             let before: BTreeSet<_> = self.serving(&app).iter().map(|task| task.key.as_str()).collect();
             let all = serving(all, |key| before.contains(key) || inherited.contains(key));
             self.changed.insert(app.clone());
-            self.tasks.insert(app, Tasks { all, refusal });
+            if all.is_empty() && refusal.is_none() {
+                self.tasks.remove(&app);
+            } else {
+                self.tasks.insert(app, Tasks { all, refusal });
+            }
         }
         let Some(layout) = update.layout.filter(|new| self.layout.as_deref() != Some(new)) else {
             return false;

@@ -38,13 +38,15 @@ impl Layout {
     pub fn of(apps: &BTreeMap<String, Claimant>, is_free: impl Fn(u16) -> bool) -> Self {
         let mut oldest_first: Vec<_> = apps
             .iter()
-            .filter(|(_, app)| !app.claims.ports.is_empty())
+            .filter(|(_, app)| !app.claims.ports.is_empty() || app.claims.has_disabled_port)
             .collect();
         oldest_first.sort_by_key(|(id, app)| (&app.since, *id));
         let (mut layout, mut served, mut ports) = (Self::default(), 0, 0);
         for (id, Claimant { claims, .. }) in oldest_first {
             let mut routes = AppRoutes::default();
-            if served < MOST_APPS && ports + claims.ports.len() <= MOST_PORTS {
+            if claims.ports.is_empty() {
+                // It is listed, so that the operator does not wait for it.
+            } else if served < MOST_APPS && ports + claims.ports.len() <= MOST_PORTS {
                 (served, ports) = (served + 1, ports + claims.ports.len());
                 routes = layout.add(id, claims, &is_free);
             } else {
@@ -178,6 +180,14 @@ mod tests {
         );
         assert_eq!(layout.routes.apps[&id(1)].hosts, ["a/x"]);
         assert_eq!(layout.rivals, [id(0), id(1), id(2)].into());
+    }
+
+    #[test]
+    fn an_app_is_listed_if_it_has_ports_even_if_all_are_disabled() {
+        let mut all = apps(&[vec![], vec![]]);
+        all.get_mut(&id(1)).unwrap().claims.has_disabled_port = true;
+        let listed = Layout::of(&all, |_| true).routes.apps;
+        assert_eq!(listed, [(id(1), AppRoutes::default())].into());
     }
 
     #[test]

@@ -62,8 +62,9 @@ pub fn plan(situation: &Situation<'_>) -> Plan {
     let ports = service_ports(&PortFields::of(&situation.app.spec.app).ports());
     let (service, address) = match situation.app.spec.service {
         Some(_) if ports.is_empty() => (None, no_ports()),
+        Some(_) if name_of(situation.app) == ports_service(situation.cloud) => (None, situation.taken()),
         Some(service) => situation.with_service(service.target, &ports),
-        None if matches!(situation.proxy, Proxy::Absent) || !ports.iter().any(is_tcp) => {
+        None if situation.is_unserved() || !ports.iter().any(is_tcp) => {
             return Plan::default();
         }
         None => (None, situation.of_proxy(None)),
@@ -176,6 +177,11 @@ impl Situation<'_> {
 
     fn address(&self, service: &str, port: u64) -> String {
         format!("{service}.{}:{port}", self.app.namespace().unwrap_or_default())
+    }
+
+    /// Whether there is no proxy, or the app's labels keep all of its ports out of it.
+    fn is_unserved(&self) -> bool {
+        matches!(self.proxy, Proxy::Absent) || self.routes() == Some(&AppRoutes::default())
     }
 
     fn routes(&self) -> Option<&AppRoutes> {
@@ -354,149 +360,4 @@ fn draining(target: ServiceTarget) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use k8s_openapi::jiff::SignedDuration;
-    use serde_json::{Value, from_value, json};
-
-    use super::*;
-
-    /// An app with two instances, its cloud, and the Service as the plans have left it.
-    struct World {
-        cloud: MesosCloud,
-        app: MarathonApp,
-        live: Option<Service>,
-        now: Timestamp,
-    }
-
-    impl World {
-        fn new() -> Self {
-            let object = |kind, spec: Value| {
-                let metadata = json!({"name": "web", "namespace": "shop"});
-                json!({"apiVersion": "mesoscloud.io/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec})
-            };
-            let app =
-                json!({"id": "web", "instances": 2, "container": {"portMappings": [{"containerPort": 80}]}});
-            let spec = json!({"cloudRef": {"name": "web"}, "service": {}, "app": app});
-            Self {
-                cloud: from_value(object("MesosCloud", json!({}))).unwrap(),
-                app: from_value(object("MarathonApp", spec)).unwrap(),
-                live: None,
-                now: Timestamp::UNIX_EPOCH,
-            }
-        }
-
-        /// Plans six seconds later. Returns the reason, and where the Service leads then.
-        fn step(&mut self, proxy: Proxy<'_>, deployment: Option<&Deployment>) -> String {
-            self.now += SignedDuration::from_secs(6);
-            let (cloud, app, live, now) = (&self.cloud, &self.app, self.live.as_ref(), self.now);
-            let plan = plan(&Situation {
-                cloud,
-                app,
-                proxy,
-                live,
-                deployment,
-                now,
-            });
-            if let Some(wanted) = plan.service {
-                let switched_at = wanted.switched_at.map(|at| at.to_string()).unwrap_or_default();
-                let annotations =
-                    json!({"mesoscloud.io/target": wanted.target, "mesoscloud.io/switched-at": switched_at});
-                let owner = wanted
-                    .is_owned
-                    .then(|| json!({"apiVersion": "v1", "kind": "", "name": "", "uid": ""}));
-                let metadata = json!({"annotations": annotations, "ownerReferences": Vec::from_iter(owner)});
-                let spec = json!({"selector": wanted.selector, "ports": wanted.ports});
-                self.live = from_value(json!({"metadata": metadata, "spec": spec})).unwrap();
-            }
-            let leads = self.live.as_ref().map(Wanted::of).map(|live| {
-                let (to, owned) = (
-                    json!(live.ports[0].target_port),
-                    if live.is_owned { "" } else { " free" },
-                );
-                format!(" {}:{to}{owned}", live.selector.values().next().unwrap())
-            });
-            format!(
-                "{}{}",
-                plan.address.unwrap().condition.reason,
-                leads.unwrap_or_default()
-            )
-        }
-
-        fn aim_at(&mut self, target: ServiceTarget) {
-            self.app.spec.service.as_mut().unwrap().target = target;
-        }
-    }
-
-    fn routes(tasks: usize) -> AppRoutes {
-        AppRoutes {
-            ports: [(0, 10000)].into(),
-            tasks,
-            ..AppRoutes::default()
-        }
-    }
-
-    fn deployment(available: i32, port: i32) -> Deployment {
-        let pod = json!({"spec": {"containers": [{"name": "app", "ports": [{"containerPort": port}]}]}});
-        let spec = json!({"replicas": 2, "selector": {"matchLabels": {"name": "pods"}}, "template": pod});
-        from_value(json!({"metadata": {}, "spec": spec, "status": {"availableReplicas": available}})).unwrap()
-    }
-
-    #[test]
-    fn a_service_leads_only_to_a_port_that_its_app_has() {
-        let (mut world, served) = (World::new(), routes(2));
-        let refused = AppRoutes {
-            refusals: vec!["taken".to_owned()],
-            ..AppRoutes::default()
-        };
-        for (proxy, expected) in [
-            (Proxy::Absent, "NoAppsProxy"),
-            (Proxy::Unknown, r#"NotRouted web-apps-proxy:"none""#),
-            (Proxy::Serves(Some(&served)), "Routed web-apps-proxy:10000"),
-            (Proxy::Unknown, "NotRouted web-apps-proxy:10000"),
-            (Proxy::Serves(None), r#"NotRouted web-apps-proxy:"none""#),
-            (Proxy::Serves(Some(&served)), "Routed web-apps-proxy:10000"),
-            (
-                Proxy::Serves(Some(&refused)),
-                r#"RouteRefused web-apps-proxy:"none""#,
-            ),
-        ] {
-            assert_eq!(world.step(proxy, None), expected, "{proxy:?}");
-        }
-    }
-
-    #[test]
-    fn a_service_passes_only_to_a_target_that_is_ready() {
-        use ServiceTarget::{Deployment, Marathon};
-        let mut world = World::new();
-        for (target, tasks, found, expected) in [
-            (Marathon, 2, None, "Routed web-apps-proxy:10000"),
-            (Deployment, 2, None, "Switching web-apps-proxy:10000"),
-            (Deployment, 2, Some((1, 80)), "Switching web-apps-proxy:10000"),
-            (Deployment, 2, Some((2, 81)), "Switching web-apps-proxy:10000"),
-            (Deployment, 2, Some((2, 80)), "Switching pods:80 free"),
-            (Deployment, 2, None, "Switching pods:80 free"),
-            (Deployment, 0, None, "HandedOver pods:80 free"),
-            (Marathon, 1, None, "Switching pods:80 free"),
-            (Marathon, 2, None, "Switching web-apps-proxy:10000"),
-            (Marathon, 2, None, "Switching web-apps-proxy:10000"),
-            (Marathon, 2, None, "Routed web-apps-proxy:10000"),
-        ] {
-            world.aim_at(target);
-            let found = found.map(|(available, port)| deployment(available, port));
-            let found = world.step(Proxy::Serves(Some(&routes(tasks))), found.as_ref());
-            assert_eq!(found, expected, "{target:?} {tasks}");
-        }
-    }
-
-    #[test]
-    fn a_service_that_somebody_has_pointed_elsewhere_is_left_to_them() {
-        let (mut world, served) = (World::new(), routes(2));
-        world.step(Proxy::Serves(Some(&served)), None);
-        let spec = world.live.as_mut().unwrap().spec.as_mut().unwrap();
-        spec.selector = Some([("name".to_owned(), "theirs".to_owned())].into());
-        assert_eq!(
-            world.step(Proxy::Serves(Some(&served)), None),
-            "ServiceTaken theirs:10000 free"
-        );
-    }
-}
+mod tests;
