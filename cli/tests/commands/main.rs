@@ -14,6 +14,7 @@ mod files;
 mod logs;
 mod page;
 mod report;
+mod snapshots;
 mod status;
 
 use std::process::Output;
