@@ -5,6 +5,7 @@ mod cluster;
 mod commands;
 mod inspect;
 mod install;
+mod interruption;
 mod marathon;
 mod output;
 mod release;
@@ -21,6 +22,7 @@ use self::commands::{
     apps, backups, check, completion, control, convert, create, drain, export, logs, report, restore, status,
     teardown, ui, uninstall, verify, volume,
 };
+use self::interruption::interruptible;
 use self::marathon::apps::id;
 use self::output::format::Output;
 use self::output::text::{described, escaped_lines};
@@ -158,9 +160,9 @@ async fn run(cli: Cli) -> Result<()> {
             selection.refuse_cloud(OPERATOR_OF_ALL)?;
             uninstall.run(&selection.client().await?).await
         }
-        Command::Backup(backup) => backup.run(&find().await?).await,
-        Command::Backups(list) => list.run(&find().await?).await,
-        Command::Restore(restore) => Box::pin(restore.run(&selection)).await,
+        Command::Backup(backup) => interruptible(backup.run(&find().await?)).await,
+        Command::Backups(list) => interruptible(list.run(&find().await?)).await,
+        Command::Restore(restore) => interruptible(Box::pin(restore.run(&selection))).await,
         Command::Teardown(teardown) => teardown.run(&find().await?).await,
         Command::Volume(volume) => volume.run().await,
         Command::Report(report) => report.run(&find().await?).await,

@@ -25,7 +25,17 @@ const MARATHON: &[&str] = &[
     "settings", "error", "mesos", "engine", "storage", "leader", "ui", "api", "server", "lib", "main",
 ];
 const CLI: &[&str] = &[
-    "release", "output", "cluster", "marathon", "backup", "install", "inspect", "commands", "lib", "main",
+    "release",
+    "interruption",
+    "output",
+    "cluster",
+    "marathon",
+    "backup",
+    "install",
+    "inspect",
+    "commands",
+    "lib",
+    "main",
 ];
 
 /// A path below the crate's root, such as `plan::members::disks`.

@@ -11,7 +11,6 @@
 mod acl;
 pub mod archive;
 pub mod changes;
-pub mod interruption;
 pub mod inventory;
 pub mod marathon;
 pub mod mark;

@@ -7,7 +7,6 @@ use anyhow::{Error, Result, bail, ensure};
 use clap::Args;
 use mesoscloud_crds::MesosCloud;
 
-use crate::backup::interruption::unless_interrupted;
 use crate::backup::inventory::Inventory;
 use crate::backup::marathon;
 use crate::backup::save::{write, wrong_state};
@@ -42,7 +41,7 @@ pub struct Backup {
 impl Backup {
     /// Writes the archive.
     pub async fn run(&self, cloud: &Cloud) -> Result<()> {
-        let saved = unless_interrupted(Box::pin(self.save(cloud))).await;
+        let saved = Box::pin(self.save(cloud)).await;
         let saved = saved.map_err(|error| self.with_remedy(error));
         if self.in_job {
             // Without it, the end of the log counts.

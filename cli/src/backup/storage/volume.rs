@@ -15,9 +15,10 @@ use kube::runtime::wait::{await_condition, conditions};
 use mesoscloud_common::cloud::backup::{self, PROGRAM};
 use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 use tokio::time::timeout;
+use uuid::Uuid;
 
-use crate::backup::interruption::unless_interrupted;
 use crate::cluster::cloud::Cloud;
+use crate::interruption::on_interruption;
 
 /// How long the pod may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
@@ -66,12 +67,15 @@ impl<'a> Reader<'a> {
     }
 
     async fn run(&self, command: &str, path: &Path, output: &mut (impl AsyncWrite + Unpin)) -> Result<()> {
-        let pods = self.cloud.api::<Pod>();
-        let name = pods
-            .create(&PostParams::default(), &self.pod().await?)
-            .await?
-            .name_any();
-        let done = unless_interrupted(async {
+        let (pods, pod) = (self.cloud.api::<Pod>(), self.pod().await?);
+        let name = pod.name_any();
+        let delete = || {
+            let (pods, name) = (pods.clone(), name.clone());
+            // It has nothing to finish, and ends by itself if this fails.
+            async move { drop(pods.delete(&name, &DeleteParams::default().grace_period(1)).await) }
+        };
+        let read = async {
+            pods.create(&PostParams::default(), &pod).await?;
             let running = await_condition(pods.clone(), &name, conditions::is_pod_running());
             timeout(START_TIMEOUT, running).await.with_context(|| {
                 let claim = self.claim;
@@ -81,11 +85,10 @@ impl<'a> Reader<'a> {
             self.cloud
                 .copy_output(&name, backup::COMPONENT, &program, output)
                 .await
-        });
-        let done = Box::pin(done).await;
-        // It has nothing to finish, and ends by itself if this fails.
-        let _ = pods.delete(&name, &DeleteParams::default().grace_period(1)).await;
-        done
+        };
+        let result = on_interruption(read, delete()).await;
+        delete().await;
+        result
     }
 
     /// The pod of a scheduled backup, with another command and without labels, so that it does not count as one.
@@ -104,7 +107,8 @@ impl<'a> Reader<'a> {
         }
         Ok(Pod {
             metadata: ObjectMeta {
-                generate_name: Some(format!("{name}-reader-")),
+                // The name is chosen here, so that the pod can be deleted even if the response to its creation never arrives.
+                name: Some(format!("{name}-reader-{:08x}", Uuid::new_v4().as_fields().0)),
                 owner_references: schedule.metadata.owner_references,
                 ..ObjectMeta::default()
             },

@@ -9,7 +9,6 @@ use super::copy::Copier;
 use super::plan::{Consent, Plan};
 use crate::backup::archive::Archive;
 use crate::backup::changes::Part;
-use crate::backup::interruption::unless_interrupted;
 use crate::backup::inventory::Inventory;
 use crate::backup::mark::{Mark, Named, Step};
 use crate::backup::session::{Route, Session, is_transient};
@@ -19,6 +18,7 @@ use crate::backup::teardown::tear_down;
 use crate::backup::{marathon, objects};
 use crate::cluster::annotations::is_paused;
 use crate::cluster::cloud::Cloud;
+use crate::interruption::on_interruption;
 use crate::output::text::{counted, escaped};
 
 /// How often the changes are tried.
@@ -287,11 +287,12 @@ impl<'a> Steps<'a> {
 
 /// Carries out the steps, and says how to go on if they do not reach their end.
 pub async fn finished(steps: impl Future<Output = Result<Outcome>>) -> Result<()> {
-    match unless_interrupted(Box::pin(steps)).await {
+    let explain = || eprintln!("The restore has not finished: {}.", Mark::REMEDY);
+    match on_interruption(steps, async move { explain() }).await {
         Ok(Outcome::Done) => Ok(()),
         Ok(Outcome::Refused(refusal)) => Err(refusal),
         Err(error) => {
-            eprintln!("The restore has not finished: {}.", Mark::REMEDY);
+            explain();
             Err(error)
         }
     }

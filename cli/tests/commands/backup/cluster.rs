@@ -244,6 +244,9 @@ fn reply(
             return refused(StatusCode::CONFLICT, "AlreadyExists");
         }
         sent["metadata"]["namespace"] = json!("estate");
+        if path == PODS {
+            sent["status"] = json!({"phase": "Running"});
+        }
         objects.insert(name, sent.clone());
         return (StatusCode::CREATED, sent);
     }
@@ -255,7 +258,10 @@ fn reply(
         let below = format!("{path}/");
         let items = objects.iter().filter(|(path, _)| path.starts_with(&below));
         let items: Vec<_> = items.map(|(_, object)| object).filter(is_selected).collect();
-        return (StatusCode::OK, json!({"metadata": {}, "items": items}));
+        return (
+            StatusCode::OK,
+            json!({"metadata": {"resourceVersion": "1"}, "items": items}),
+        );
     }
     let Some(object) = objects.get_mut(path.trim_end_matches("/scale")) else {
         return refused(StatusCode::NOT_FOUND, "NotFound");
@@ -263,7 +269,11 @@ fn reply(
     if method == Method::PATCH {
         merge(object, sent);
     }
-    (StatusCode::OK, object.clone())
+    let object = object.clone();
+    if method == Method::DELETE {
+        objects.remove(path);
+    }
+    (StatusCode::OK, object)
 }
 
 pub fn merge(into: &mut Value, change: Value) {

@@ -10,8 +10,8 @@ use futures::SinkExt as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
-use tokio_tungstenite::accept_hdr_async;
 use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::{WebSocketStream, accept_hdr_async};
 
 use crate::cluster::{choose_protocol, forward};
 
@@ -60,6 +60,10 @@ impl Listener for ApiServer {
             let length = stream.peek(&mut start).await.unwrap_or_default();
             let start = String::from_utf8_lossy(&start[..length]);
             let target = start.split(' ').nth(1).unwrap_or_default();
+            if target.contains("command=volume&command=list") {
+                tokio::spawn(list_claim(stream));
+                continue;
+            }
             if target.contains("/exec?") {
                 let framework = target
                     .rsplit("command=")
@@ -90,9 +94,15 @@ impl Listener for ApiServer {
     }
 }
 
-/// The only command that runs in a container.
+/// Lists the one archive that every claim has.
+async fn list_claim(client: TcpStream) {
+    let client = accept_hdr_async(client, choose_protocol).await.unwrap();
+    respond(client, r#"[["20260101-030000-1f0c9a2e-3b7d41.tar.gz", 1]]"#).await;
+}
+
+/// Ends a framework, as the command in a master's container does.
 async fn tear_down(client: TcpStream, framework: String, writes: Arc<Writes>) {
-    let mut client = accept_hdr_async(client, choose_protocol).await.unwrap();
+    let client = accept_hdr_async(client, choose_protocol).await.unwrap();
     let is_known = {
         let mut torn_down = writes.torn_down.lock().unwrap();
         let is_known = !torn_down.contains(&framework);
@@ -100,14 +110,19 @@ async fn tear_down(client: TcpStream, framework: String, writes: Arc<Writes>) {
         is_known
     };
     writes.count().await;
-    // Channel 1 is for the output, 3 for the status.
     let response = if is_known {
-        "\x01HTTP/1.1 200 OK\r\n"
+        "HTTP/1.1 200 OK\r\n"
     } else {
-        "\x01HTTP/1.1 400 Bad Request\r\n\r\nNo framework found"
+        "HTTP/1.1 400 Bad Request\r\n\r\nNo framework found"
     };
-    for message in [response, "\x03{\"status\": \"Success\"}"] {
-        client.send(Message::binary(message.as_bytes())).await.unwrap();
+    respond(client, response).await;
+}
+
+/// Sends the output of a command that succeeds.
+async fn respond(mut client: WebSocketStream<TcpStream>, output: &str) {
+    // Channel 1 is for the output, 3 for the status.
+    for message in [&format!("\x01{output}"), "\x03{\"status\": \"Success\"}"] {
+        client.send(Message::binary(message.to_owned())).await.unwrap();
     }
     let _ = client.close(None).await;
 }

@@ -6,6 +6,7 @@ mod forwarding;
 mod interrupted;
 mod large;
 mod losses;
+mod signals;
 mod state;
 
 use std::collections::BTreeMap;
