@@ -101,7 +101,13 @@ impl Declared {
     pub fn protocols(&self) -> Vec<&'static str> {
         let protocols = self.protocol.as_deref().unwrap_or("tcp").split(',');
         protocols
-            .map(|protocol| if protocol == "udp" { "UDP" } else { "TCP" })
+            .map(|protocol| {
+                if protocol.eq_ignore_ascii_case("udp") {
+                    "UDP"
+                } else {
+                    "TCP"
+                }
+            })
             .collect()
     }
 
@@ -109,6 +115,17 @@ impl Declared {
     pub fn service_port(&self) -> Option<u64> {
         fixed(self.service_port).or(fixed(self.port))
     }
+}
+
+/// The host and the port of a virtual address, such as `/shop/db:5432`. It has no port unless a Service can have that number.
+pub fn virtual_address(label: &Value) -> Option<(&str, Option<u64>)> {
+    let (host, port) = label.as_str()?.rsplit_once(':')?;
+    Some((host, valid_port(port)))
+}
+
+/// The number in a label, if a Service can have it as a port.
+pub fn valid_port(label: &str) -> Option<u64> {
+    fixed(label.trim().parse::<u16>().ok().map(u64::from))
 }
 
 fn fixed(port: Option<u64>) -> Option<u64> {
@@ -128,6 +145,10 @@ pub struct Port {
     pub known: Vec<u64>,
     /// The port under which other apps know it: that of its virtual address or of the load balancer, or Marathon's service port.
     pub service: u64,
+    /// The port at which marathon-lb serves it, unless Marathon has yet to choose one.
+    pub balanced: Option<u64>,
+    /// The ports of its virtual addresses.
+    pub virtual_ports: Vec<u64>,
     /// `TCP`, `UDP` or both.
     pub protocols: Vec<&'static str>,
     /// The hosts of its virtual addresses, such as `/shop/db` or `10.0.0.7`.
@@ -155,7 +176,7 @@ impl PortFields {
     fn lists(&self) -> [Option<&Vec<Entry>>; 5] {
         let docker = &self.container.docker;
         // Marathon ignores mappings on the node's network.
-        let is_mapped = docker.network != "HOST";
+        let is_mapped = !docker.network.eq_ignore_ascii_case("HOST");
         let discovery = self.ip_address.as_ref().map(|address| &address.discovery);
         [
             docker.port_mappings.as_ref().filter(|_| is_mapped),
@@ -189,8 +210,9 @@ impl PortFields {
             }
             let mut port = Port::new(declared, choice);
             let balanced = self.balancer_label(index, "PORT");
-            if let Some(balanced) = balanced.and_then(|port| port.parse().ok()) {
+            if let Some(balanced) = balanced.and_then(valid_port) {
                 port.service = balanced;
+                port.balanced = Some(balanced);
                 port.known.push(balanced);
             }
             taken.extend([port.container, port.service]);
@@ -212,11 +234,12 @@ impl Port {
     /// If Marathon chooses the number, the app listens on $PORT0, which is set to `choice`.
     fn new(declared: Declared, choice: u64) -> Self {
         let virtual_addresses = declared.labels.iter().filter(|(name, _)| name.starts_with(VIP));
-        let virtual_addresses = virtual_addresses.filter_map(|(_, address)| {
-            let (host, port) = address.as_str()?.rsplit_once(':')?;
-            Some((host.to_owned(), port.trim().parse::<u64>().ok()?))
-        });
-        let (virtual_hosts, virtual_ports): (Vec<_>, Vec<_>) = virtual_addresses.unzip();
+        let virtual_addresses = virtual_addresses.filter_map(|(_, label)| virtual_address(label));
+        let virtual_hosts = virtual_addresses
+            .clone()
+            .map(|(host, _)| host.to_owned())
+            .collect();
+        let virtual_ports: Vec<_> = virtual_addresses.filter_map(|(_, port)| port).collect();
         let service = declared.service_port();
         let container = fixed(declared.container_port).or(service).unwrap_or(choice);
         let node = fixed(declared.host_port);
@@ -226,24 +249,13 @@ impl Port {
             node,
             known: known.chain(virtual_ports.iter().copied()).collect(),
             service: virtual_ports.first().copied().or(service).unwrap_or(container),
+            balanced: service,
+            virtual_ports,
             protocols: declared.protocols(),
             name: declared.name,
             virtual_hosts,
         }
     }
-}
-
-/// Each port with its index, once for each of its protocols. Kubernetes accepts each combination of number and protocol only once.
-pub fn distinct(
-    ports: &[Port],
-    number: fn(&Port) -> u64,
-) -> impl Iterator<Item = (usize, &Port, &'static str)> {
-    let mut known = BTreeSet::new();
-    let all = ports.iter().enumerate().flat_map(|(index, port)| {
-        let protocols = port.protocols.iter();
-        protocols.map(move |protocol| (index, port, *protocol))
-    });
-    all.filter(move |(_, port, protocol)| known.insert((number(port), *protocol)))
 }
 
 #[cfg(test)]

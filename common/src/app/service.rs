@@ -1,6 +1,8 @@
 //! The Service of an app. The operator creates the same one as `kubectl mesos convert`, so it can pass from the app to its Deployment.
 
-use super::ports::{Port, distinct};
+use std::collections::BTreeSet;
+
+use super::ports::Port;
 
 /// Longest name of a Service.
 pub const LONGEST_NAME: usize = 63;
@@ -23,23 +25,38 @@ pub struct ServicePort {
     pub protocol: &'static str,
 }
 
-/// The ports of the Service of an app that has these.
+/// The ports of the Service of an app that has these. A port that clients knew under several numbers, such as a service port and a virtual
+/// address, keeps each that no other port has.
 pub fn service_ports(ports: &[Port]) -> Vec<ServicePort> {
-    let ports = distinct(ports, |port| port.service).map(|(index, port, protocol)| {
-        let is_first = port.protocols.first() == Some(&protocol);
-        ServicePort {
-            name: if is_first {
-                format!("port{index}")
-            } else {
-                format!("port{index}-{}", protocol.to_lowercase())
-            },
-            index,
-            port: port.service,
-            container: port.container,
-            protocol,
-        }
+    let main = ports
+        .iter()
+        .enumerate()
+        .map(|(index, port)| (index, port.service));
+    let further = ports.iter().enumerate().flat_map(|(index, port)| {
+        let numbers = port.balanced.iter().chain(&port.virtual_ports);
+        numbers.map(move |number| (index, *number))
     });
-    ports.collect()
+    let (mut all, mut taken) = (Vec::new(), BTreeSet::new());
+    for (index, number) in main.chain(further) {
+        let port = &ports[index];
+        for (position, protocol) in port.protocols.iter().enumerate() {
+            // Kubernetes accepts each combination of number and protocol only once.
+            if !taken.insert((number, protocol)) {
+                continue;
+            }
+            let mut name = vec![format!("port{index}")];
+            name.extend((number != port.service).then(|| number.to_string()));
+            name.extend((position > 0).then(|| protocol.to_lowercase()));
+            all.push(ServicePort {
+                name: name.join("-"),
+                index,
+                port: number,
+                container: port.container,
+                protocol,
+            });
+        }
+    }
+    all
 }
 
 /// Turns an app's id, or the name of a MarathonApp, into a valid name of at most `longest` characters: `/shop/Web.v2` becomes
@@ -54,4 +71,70 @@ pub fn service_name(text: &str, longest: usize) -> String {
     }
     name.truncate(longest);
     name.trim_end_matches('-').to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::app::ports::PortFields;
+
+    #[test]
+    fn a_service_has_every_valid_number_under_which_clients_knew_a_port() {
+        let vip = |port: &str| json!({"VIP_0": format!("/db:{port}")});
+        for (mappings, balancer_port, expected) in [
+            (
+                json!([{"containerPort": 80, "labels": vip("81")}]),
+                "",
+                "port0 81 TCP",
+            ),
+            (
+                json!([{"servicePort": 90, "labels": vip("81")}]),
+                "",
+                "port0 81 TCP, port0-90 90 TCP",
+            ),
+            (
+                json!([{"servicePort": 81, "labels": vip("81")}]),
+                "",
+                "port0 81 TCP",
+            ),
+            (
+                json!([{"servicePort": 90, "labels": vip("81")}]),
+                "91",
+                "port0 91 TCP, port0-81 81 TCP",
+            ),
+            (
+                json!([{"labels": {"VIP_0": "/a:1", "VIP_1": "/b:2"}}]),
+                "",
+                "port0 1 TCP, port0-2 2 TCP",
+            ),
+            (
+                json!([{"servicePort": 90, "labels": vip("81")}, {"containerPort": 90}]),
+                "",
+                "port0 81 TCP, port1 90 TCP",
+            ),
+            (
+                json!([{"servicePort": 90, "protocol": "UDP,TCP", "labels": vip("53")}]),
+                "",
+                "port0 53 UDP, port0-tcp 53 TCP, port0-90 90 UDP, port0-90-tcp 90 TCP",
+            ),
+            (
+                json!([{"containerPort": 80, "labels": vip("0")}]),
+                "0",
+                "port0 80 TCP",
+            ),
+            (
+                json!([{"containerPort": 80, "labels": vip("65536")}]),
+                "65536",
+                "port0 80 TCP",
+            ),
+        ] {
+            let app =
+                json!({"container": {"portMappings": mappings}, "labels": {"HAPROXY_0_PORT": balancer_port}});
+            let ports = service_ports(&PortFields::of(&app).ports()).into_iter();
+            let ports = ports.map(|port| format!("{} {} {}", port.name, port.port, port.protocol));
+            assert_eq!(ports.collect::<Vec<_>>().join(", "), expected, "{app}");
+        }
+    }
 }

@@ -1,12 +1,13 @@
 //! Converts what runs in a container: its command, its variables and its share of the node.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use regex::Regex;
 use serde_json::{Map, Value, json};
 
 use super::credentials::Credentials;
-use super::ports::{Port, distinct};
+use super::ports::Port;
 use super::probes::{set_probes, unexpanded};
 use super::workload::Container;
 use crate::output::json::{fields, items};
@@ -30,11 +31,8 @@ pub fn container(
     };
     let memory = format!("{}Mi", app["mem"].as_f64().unwrap_or(128.0).ceil());
     let cpus = (app["cpus"].as_f64().unwrap_or(1.0) * 1000.0).round();
-    let container_ports: Value = distinct(ports, |port| port.container)
-        .map(|(_, port, protocol)| json!({"containerPort": port.container, "protocol": protocol}))
-        .collect();
     let mut container = json!({
-        "name": part.name, "image": image, "env": environment(part, credentials, remarks), "ports": container_ports,
+        "name": part.name, "image": image, "env": environment(part, credentials, remarks), "ports": container_ports(ports),
         // As in Mesos: a task may use more CPU than its share if there is some left, but is killed if it uses more memory.
         "resources": {
             "requests": {"cpu": format!("{cpus}m"), "memory": memory},
@@ -66,6 +64,17 @@ pub fn container(
     }
     set_probes(&mut container, app, ports, remarks);
     Ok(container)
+}
+
+/// Kubernetes accepts each combination of number and protocol only once.
+fn container_ports(ports: &[Port]) -> Value {
+    let mut known = BTreeSet::new();
+    let all = ports
+        .iter()
+        .flat_map(|port| port.protocols.iter().map(|protocol| (port.container, protocol)));
+    all.filter(|port| known.insert(*port))
+        .map(|(number, protocol)| json!({"containerPort": number, "protocol": protocol}))
+        .collect()
 }
 
 /// The container's own variables, and those that Marathon sets: id, address and ports (Marathon 1.1.1, TaskBuilder.scala).

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-pub use mesoscloud_common::app::ports::{Port, distinct};
+pub use mesoscloud_common::app::ports::Port;
 use mesoscloud_common::app::ports::{PortFields, VIP};
 use serde_json::Value;
 
