@@ -5,6 +5,7 @@
 //! - [`election`]: who stands and who leads, in ZooKeeper;
 //! - [`http`] and [`login`]: requests to the programs of a cloud, and the passwords for those outside the cluster;
 //! - [`reach`]: which addresses outside the cluster may be connected to;
+//! - [`yaml`]: the parser for the files of users;
 //! - the other files: what every long-running command needs.
 
 pub mod api_server;
@@ -18,6 +19,7 @@ pub mod reach;
 pub mod shutdown;
 pub mod telemetry;
 mod turns;
+pub mod yaml;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Parser as _;
 use mesoscloud_common::telemetry;
 use mesoscloud_crds::definition;
-use mesoscloud_operator::command::{Cli, Command, render, run};
+use mesoscloud_operator::command::{Cli, Command, render, run, yaml};
 use mesoscloud_sidecars::{guard, preflight, proxy_agent};
 use tokio::runtime::{Builder, Runtime};
 
@@ -38,7 +38,7 @@ fn runtime(command: &Command) -> std::io::Result<Runtime> {
 async fn execute(command: Command) -> Result<(), Box<dyn std::error::Error>> {
     match command {
         Command::Run(options) => Box::pin(run::run(options)).await.map_err(Into::into),
-        Command::Crd => print(serde_yaml_ng::to_string(&definition()).map_err(Into::into)),
+        Command::Crd => print(Ok(yaml::document(&serde_json::to_value(definition())?))),
         Command::ProxyAgent(options) => Box::pin(proxy_agent::run(options)).await,
         Command::Guard(command) => guard::run(command).await.map_err(Into::into),
         Command::Preflight(command) => preflight::run(command).await.map_err(Into::into),

@@ -11,6 +11,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use k8s_openapi::jiff::Timestamp;
+use mesoscloud_common::yaml::documents;
 use mesoscloud_crds::MesosCloud;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -183,8 +184,7 @@ impl Archive {
             // A sum of the whole archive is at its end.
             io::copy(&mut files.into_inner(), &mut io::sink())?;
             ensure!(sums == manifest.sha256, "its content is not what was written");
-            let objects = serde_yaml_ng::Deserializer::from_slice(&objects);
-            let objects = objects.map(Value::deserialize).collect::<Result<_, _>>()?;
+            let objects = documents(str::from_utf8(&objects)?)?;
             let archive = Self {
                 manifest,
                 objects,

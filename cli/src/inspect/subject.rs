@@ -7,9 +7,9 @@ use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::ListParams;
 use kube::{Api, Client, Error, ResourceExt};
 use mesoscloud_common::cloud::names::{INSTANCE_LABEL, MANAGED_BY_LABEL, MANAGER};
+use mesoscloud_common::yaml::documents;
 use mesoscloud_crds::spec::MesosCloudSpec;
 use mesoscloud_crds::{MesosCloud, definition};
-use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -141,8 +141,7 @@ fn unknown_fields(path: &str, value: &Value, schema: &Value, found: &mut Vec<Str
 /// The chosen cloud of a YAML file, and the Namespaces in it.
 pub fn read(text: &str, chosen: Option<&str>) -> Result<(MesosCloud, Vec<Namespace>)> {
     let (mut clouds, mut namespaces) = (Vec::new(), Vec::new());
-    for document in serde_yaml_ng::Deserializer::from_str(text) {
-        let object = Value::deserialize(document)?;
+    for object in documents(text)? {
         match object["kind"].as_str() {
             Some("MesosCloud") => {
                 let (definition, mut unknown) = (serde_json::to_value(definition())?, Vec::new());

@@ -4,8 +4,8 @@ use anyhow::{Context as _, Result};
 use kube::api::{ApiResource, DynamicObject};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client, ResourceExt as _};
-use serde::Deserialize as _;
-use serde_json::{Value, json};
+use mesoscloud_common::yaml::documents;
+use serde_json::json;
 
 /// For the clouds of all namespaces.
 const EVERYWHERE: &str = include_str!("../../../manifests/operator/operator.yaml");
@@ -55,9 +55,7 @@ pub fn all_objects() -> Result<Vec<DynamicObject>> {
 }
 
 fn read(manifest: &str) -> Result<Vec<DynamicObject>> {
-    let documents = serde_yaml_ng::Deserializer::from_str(manifest);
-    let objects = documents.map(|document| Ok(serde_json::from_value(Value::deserialize(document)?)?));
-    objects.collect()
+    Ok(serde_json::from_value(documents(manifest)?.into())?)
 }
 
 pub fn kind(object: &DynamicObject) -> &str {

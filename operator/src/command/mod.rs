@@ -3,6 +3,7 @@
 pub mod render;
 pub mod run;
 mod schema;
+pub mod yaml;
 
 use clap::{Parser, Subcommand};
 use mesoscloud_common::telemetry::LogFormat;

@@ -1,15 +1,17 @@
 //! `render`: prints every object of a cloud, without a cluster.
 
+use std::fmt::Display;
 use std::path::PathBuf;
 
 use clap::Args;
 use kube::api::ObjectMeta;
 use mesoscloud_common::cloud::names::{APPLIED_HASH_ANNOTATION, DEFAULT_CLUSTER_DOMAIN};
+use mesoscloud_common::yaml::documents;
 use mesoscloud_crds::MesosCloud;
-use serde::Deserialize as _;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::schema;
+use super::yaml::document;
 use crate::external::estate::Estate;
 use crate::plan::{Settings, Step, external, plan};
 use crate::state::action::{Action, Desired};
@@ -46,16 +48,16 @@ pub fn render(options: &Render) -> Result<String, String> {
     let file = options.file.display();
     let text = std::fs::read_to_string(&options.file);
     let text = text.map_err(|error| format!("failed to read {file}: {error}"))?;
-    let invalid = |error| format!("invalid file {file}: {error}");
+    let invalid = |error: &dyn Display| format!("invalid file {file}: {error}");
     let mut yaml = String::new();
     let mut found = false;
-    for document in serde_yaml_ng::Deserializer::from_str(&text) {
-        let value = serde_yaml_ng::Value::deserialize(document).map_err(invalid)?;
-        if value.get("kind").and_then(|kind| kind.as_str()) != Some("MesosCloud") {
+    for value in documents(&text).map_err(|error| invalid(&error))? {
+        if value["kind"] != "MesosCloud" {
             continue;
         }
         found = true;
-        let mut cloud: MesosCloud = serde_yaml_ng::from_value(value).map_err(invalid)?;
+        let mut cloud: MesosCloud =
+            serde_json::from_value(without_empty_blocks(value)).map_err(|error| invalid(&error))?;
         // The API server sets these for every object.
         let ObjectMeta { namespace, uid, .. } = &mut cloud.metadata;
         namespace.get_or_insert_with(|| "default".to_owned());
@@ -67,6 +69,22 @@ pub fn render(options: &Render) -> Result<String, String> {
     } else {
         Err(format!("{file} contains no MesosCloud"))
     }
+}
+
+/// A block without a value, such as `masters:`, counts as left out. The API server drops it too, except in the overrides, which it does not
+/// look into.
+fn without_empty_blocks(mut value: Value) -> Value {
+    if let Value::Object(fields) = &mut value {
+        // The spec itself is required.
+        if let Some(spec @ Value::Null) = fields.get_mut("spec") {
+            *spec = Value::Object(Map::new());
+        }
+        fields.retain(|_, value| !value.is_null());
+        for (_, value) in fields.iter_mut().filter(|(name, _)| *name != "podOverrides") {
+            *value = without_empty_blocks(value.take());
+        }
+    }
+    value
 }
 
 fn render_one(cloud: &MesosCloud, options: &Render, yaml: &mut String) -> Result<(), String> {
@@ -128,9 +146,8 @@ fn render_one(cloud: &MesosCloud, options: &Render, yaml: &mut String) -> Result
     }
     for action in actions {
         if let Action::Apply(desired) = action {
-            let object = serde_yaml_ng::to_string(&readable(desired));
             yaml.push_str("---\n");
-            yaml.push_str(&object.map_err(|error| format!("failed to write an object: {error}"))?);
+            yaml.push_str(&document(&readable(desired)));
         }
     }
     Ok(())
@@ -154,6 +171,7 @@ fn readable(desired: Desired) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use serde::Deserialize as _;
     use serde_json::json;
 
     use super::*;
@@ -215,6 +233,19 @@ mod tests {
             }
         }
         assert_eq!(judged, ["master", "marathon", "slave", "slave"]);
+    }
+
+    #[test]
+    fn a_block_without_a_value_has_its_defaults() {
+        let rendered = |spec: &str| {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let start = "apiVersion: mesoscloud.io/v1alpha1\nkind: MesosCloud\nmetadata: {name: blue}\nspec:";
+            std::fs::write(file.path(), format!("{start}{spec}")).unwrap();
+            render(&options(file.path().into())).unwrap()
+        };
+        let expected = rendered(" {}");
+        assert_eq!(rendered("\n  masters:\n  marathon:\n    env:\n"), expected);
+        assert_eq!(rendered(""), expected);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use mesoscloud_common::yaml::documents;
 use serde_json::{Number, Value, json};
 
 /// Marks fields that Marathon 1.1 does not support.
@@ -13,8 +14,11 @@ pub const LOST: &str = "lost";
 /// The field of an object in which users choose the names.
 const ANY_NAME: &str = "*";
 
-static SCHEMA: LazyLock<Value> =
-    LazyLock::new(|| serde_yaml_ng::from_str(include_str!("schema.yaml")).expect("it is YAML"));
+static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
+    documents(include_str!("schema.yaml"))
+        .expect("it is YAML")
+        .remove(0)
+});
 
 /// Whether a value is a pod rather than an app: several containers that run side by side.
 pub fn is_pod(value: &Value) -> bool {

@@ -1,14 +1,13 @@
 //! Parses files in any common format: JSON, also with comments, tabs and trailing commas, or YAML; in UTF-8 or UTF-16; with any line ends.
 //! Numbers that are written in an unusual way, such as 1.10, stay text, because a variable or label has to keep its last zero.
 
-use std::fmt::{self, Display, Formatter};
+use std::fmt::Display;
 
 use anyhow::{Result, anyhow};
 use jsonc_parser::errors::ParseErrorKind;
 use jsonc_parser::{JsonValue, ParseOptions, parse_to_value};
-use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use mesoscloud_common::yaml::documents_as_written;
 use serde_json::{Number, Value};
-use serde_yaml_ng::{Mapping, Value as Yaml};
 
 /// Parses a file, which may contain several values. The message of an error begins with `name`, and contains the line.
 pub fn values(name: &impl Display, text: &str) -> Result<Vec<Value>> {
@@ -18,16 +17,10 @@ pub fn values(name: &impl Display, text: &str) -> Result<Vec<Value>> {
     let is_json = text.trim_start().starts_with(['{', '[', '/']);
     match is_json.then(|| json(&text)) {
         Some(Ok(values)) => Ok(values),
-        None => yaml(&text).map_err(|error| {
-            let (line, cause) = (
-                error.location().map_or(1, |place| place.line()),
-                error.to_string(),
-            );
-            let (cause, _) = cause.rsplit_once(" at line ").unwrap_or((&cause, ""));
-            anyhow!("{name}, line {line}: this is not YAML: {cause}")
-        }),
+        None => documents_as_written(&text)
+            .map_err(|error| anyhow!("{name}, line {}: this is not YAML: {}", error.line, error.cause)),
         Some(Err((line, cause))) => {
-            yaml(&text).map_err(|_| anyhow!("{name}, line {line}: this is not JSON: {cause}"))
+            documents_as_written(&text).map_err(|_| anyhow!("{name}, line {line}: this is not JSON: {cause}"))
         }
     }
 }
@@ -92,69 +85,6 @@ fn options() -> ParseOptions {
         allow_bare_decimal_point_numbers: false,
         allow_non_finite_numbers: false,
         allow_extended_string_escapes: false,
-    }
-}
-
-fn yaml(text: &str) -> Result<Vec<Value>, serde_yaml_ng::Error> {
-    let documents = || serde_yaml_ng::Deserializer::from_str(text);
-    let read = |(first, second)| {
-        let mut value = AsWritten(Yaml::deserialize(first)?).deserialize(second)?;
-        value.apply_merge()?;
-        serde_json::to_value(value).map_err(serde::de::Error::custom)
-    };
-    let values = documents().zip(documents()).map(read);
-    values.filter(|value| !matches!(value, Ok(Value::Null))).collect()
-}
-
-/// Reads a YAML value a second time, after the first time has told its type, because only then the parser returns a number as it is written.
-struct AsWritten(Yaml);
-
-impl<'de> DeserializeSeed<'de> for AsWritten {
-    type Value = Yaml;
-
-    fn deserialize<D: Deserializer<'de>>(self, source: D) -> Result<Yaml, D::Error> {
-        match self.0 {
-            Yaml::Number(number) => {
-                let text = String::deserialize(source)?;
-                let is_usual = text == number.to_string();
-                Ok(if is_usual {
-                    Yaml::Number(number)
-                } else {
-                    Yaml::String(text)
-                })
-            }
-            Yaml::Sequence(_) | Yaml::Mapping(_) => source.deserialize_any(self),
-            other => IgnoredAny::deserialize(source).map(|_| other),
-        }
-    }
-}
-
-impl<'de> Visitor<'de> for AsWritten {
-    type Value = Yaml;
-
-    fn expecting(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str("the same value again")
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut source: A) -> Result<Yaml, A::Error> {
-        let mut items = Vec::new();
-        if let Yaml::Sequence(first) = self.0 {
-            for item in first {
-                items.extend(source.next_element_seed(Self(item))?);
-            }
-        }
-        Ok(Yaml::Sequence(items))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut source: A) -> Result<Yaml, A::Error> {
-        let mut fields = Mapping::new();
-        if let Yaml::Mapping(first) = self.0 {
-            for (name, value) in first {
-                source.next_key::<IgnoredAny>()?;
-                fields.insert(name, source.next_value_seed(Self(value))?);
-            }
-        }
-        Ok(Yaml::Mapping(fields))
     }
 }
 
