@@ -14,6 +14,7 @@ mod mesos;
 mod server;
 mod settings;
 mod storage;
+mod takeover;
 mod ui;
 
 use std::process::ExitCode;
@@ -24,15 +25,14 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::timeout;
+use tracing::Level;
 
-use crate::leader::election::{Candidate, Leadership};
-use crate::leader::masters::Masters;
+use crate::leader::election::{self, Candidate, Leadership};
 use crate::leader::metrics::Metrics;
 use crate::server::connections::{self, Connections};
 use crate::server::leader_proxy::LeaderProxy;
 use crate::server::tls::Certificate;
 use crate::settings::Settings;
-use crate::storage::zookeeper::Ensemble;
 
 pub use crate::ui::page;
 
@@ -44,12 +44,23 @@ const FAREWELL: Duration = Duration::from_secs(1);
 // what its largest request has taken.
 #[tokio::main(worker_threads = 2)]
 pub async fn main() -> ExitCode {
+    let mut arguments = std::env::args().skip(1).peekable();
+    let is_takeover = arguments.next_if_eq("takeover").is_some();
     tracing_subscriber::fmt()
+        // People read the output of a command.
+        .with_max_level(if is_takeover { Level::WARN } else { Level::INFO })
         .with_target(false)
         .with_ansi(false)
         .with_writer(std::io::stderr)
         .init();
-    match run().await {
+    let variables = std::env::vars_os().filter_map(|(name, value)| {
+        let name = name.into_string().ok()?;
+        Some((name, value.to_string_lossy().into_owned()))
+    });
+    if is_takeover {
+        return takeover::main(variables, arguments).await;
+    }
+    match run(variables, arguments).await {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             tracing::error!("{error}");
@@ -59,15 +70,12 @@ pub async fn main() -> ExitCode {
 }
 
 /// Runs a Marathon until a signal ends it. Fails if it cannot start.
-async fn run() -> Result<(), String> {
-    let variables = std::env::vars_os().filter_map(|(name, value)| {
-        let name = name.into_string().ok()?;
-        Some((name, value.to_string_lossy().into_owned()))
-    });
-    let settings = Arc::new(Settings::read(variables, std::env::args().skip(1))?);
-    let ensemble = Ensemble::parse(&settings.zk).map_err(|error| format!("cannot use --zk: {error}"))?;
-    let masters =
-        Masters::parse(&settings.master).map_err(|error| format!("cannot use --master: {error}"))?;
+async fn run(
+    variables: impl Iterator<Item = (String, String)>,
+    arguments: impl Iterator<Item = String>,
+) -> Result<(), String> {
+    let settings = Arc::new(Settings::read(variables, arguments)?);
+    let (ensemble, masters) = election::servers(&settings)?;
     let failed = |error| format!("cannot wait for signals: {error}");
     let mut terminate = signal(SignalKind::terminate()).map_err(failed)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(failed)?;

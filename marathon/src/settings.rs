@@ -69,6 +69,7 @@ const WITHOUT_EFFECT: &str = "
 #[command(
     name = "mesoscloud-marathon",
     version,
+    after_help = "To take over from the original, see `mesoscloud-marathon takeover --help`.",
     args_override_self = true,
     rename_all = "snake_case"
 )]

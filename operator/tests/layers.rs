@@ -22,7 +22,8 @@ const OPERATOR: &[&str] = &[
     "command",
 ];
 const MARATHON: &[&str] = &[
-    "settings", "error", "mesos", "engine", "storage", "leader", "ui", "api", "server", "lib", "main",
+    "settings", "error", "mesos", "engine", "storage", "leader", "ui", "api", "server", "takeover", "lib",
+    "main",
 ];
 const CLI: &[&str] = &[
     "release",

@@ -1,5 +1,6 @@
 //! MesosCloud's own Marathon, as a running program.
 
+use std::sync::Once;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use serde_json::{Value, json};
@@ -42,6 +43,26 @@ impl Site {
 
     /// Starts a Marathon at this port. `more` are further settings.
     pub fn start_at(&self, port: u16, more: &[(&str, &str)]) -> Marathon {
+        let program = self.run("mesoscloud-marathon", &[], port, more);
+        Marathon { port, program }
+    }
+
+    /// Starts the stand-in for the original (`e2e/original`) in the version 1.11.24 or 1.1.1.
+    pub fn start_original(&self, version: &str, more: &[(&str, &str)]) -> Marathon {
+        static BUILT: Once = Once::new();
+        BUILT.call_once(|| testbed::build("original-marathon"));
+        let (port, more) = (free_port(), [&[("ORIGINAL_VERSION", version)], more].concat());
+        let program = self.run("original-marathon", &[], port, &more);
+        Marathon { port, program }
+    }
+
+    /// Starts `mesoscloud-marathon takeover` with these arguments.
+    pub fn start_takeover(&self, arguments: &[&str], more: &[(&str, &str)]) -> Program {
+        let arguments = [&["takeover"], arguments].concat();
+        self.run("mesoscloud-marathon", &arguments, free_port(), more)
+    }
+
+    fn run(&self, program: &str, arguments: &[&str], port: u16, more: &[(&str, &str)]) -> Program {
         let port_text = port.to_string();
         let settings: [(&str, &str); 6] = [
             ("MARATHON_MASTER", &self.masters),
@@ -54,8 +75,7 @@ impl Site {
             ("MARATHON_MIN_REVIVE_OFFERS_INTERVAL", "100"),
         ];
         let settings = [settings.as_slice(), more].concat();
-        let program = Program::start(testbed::built("mesoscloud-marathon"), &settings);
-        Marathon { port, program }
+        Program::start_with(testbed::built(program), arguments, &settings)
     }
 
     /// Starts two Marathons. Returns the one that leads first.

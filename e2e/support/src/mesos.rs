@@ -2,7 +2,6 @@
 
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, Once, Weak};
 
@@ -55,19 +54,7 @@ fn program(name: &str) -> PathBuf {
 /// repository.
 fn fill_launcher(launcher: &Path) {
     static BUILT: Once = Once::new();
-    // With `--workspace`, the dependencies are those that other commands have built.
-    BUILT.call_once(|| {
-        let mut build = Command::new(env!("CARGO"));
-        build.args(["build", "-q", "--workspace", "--bin", "mesos-executors"]);
-        // By these, `cargo test` describes this package. Build scripts would take them for a change, and run again.
-        for (name, _) in std::env::vars_os() {
-            let text = name.to_string_lossy();
-            if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-                build.env_remove(&name);
-            }
-        }
-        assert!(build.status().unwrap().success(), "the executors are built");
-    });
+    BUILT.call_once(|| testbed::build("mesos-executors"));
     let executors = testbed::built("mesos-executors");
     std::fs::create_dir(launcher).unwrap();
     for (name, target) in [

@@ -26,3 +26,18 @@ pub fn built(name: &str) -> PathBuf {
     let test = std::env::current_exe().unwrap();
     test.parent().unwrap().with_file_name(name)
 }
+
+/// Builds a program of this workspace that cargo does not build for the running test.
+pub fn build(name: &str) {
+    let mut build = Command::new(env!("CARGO"));
+    // With `--workspace`, the dependencies are those that other commands have built.
+    build.args(["build", "-q", "--workspace", "--bin", name]);
+    // By these, `cargo test` describes this package. Build scripts would take them for a change, and run again.
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            build.env_remove(&name);
+        }
+    }
+    assert!(build.status().unwrap().success(), "{name} is built");
+}

@@ -19,7 +19,7 @@ use super::tasks::collection::Tasks;
 use super::tasks::task::{Task, TaskFailure};
 
 /// The settings that matter for decisions.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct Rules {
     /// A task that does not run after this time is killed.
     pub launch_timeout: Duration,

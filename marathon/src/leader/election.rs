@@ -14,6 +14,7 @@ use super::leadership::Leader;
 use super::masters::Masters;
 use super::metrics::Metrics;
 use crate::settings::Settings;
+use crate::storage::admission::check_admission;
 use crate::storage::compatibility::check_revision;
 use crate::storage::error::StorageError;
 use crate::storage::zookeeper::{self, Ensemble};
@@ -41,6 +42,14 @@ pub struct Candidate {
     pub masters: Masters,
     pub leadership: watch::Sender<Leadership>,
     pub metrics: Arc<Metrics>,
+}
+
+/// Where the Marathons elect their leader, and where the masters are.
+pub fn servers(settings: &Settings) -> Result<(Ensemble, Masters), String> {
+    let ensemble = Ensemble::parse(&settings.zk).map_err(|error| format!("cannot use --zk: {error}"))?;
+    let masters =
+        Masters::parse(&settings.master).map_err(|error| format!("cannot use --master: {error}"))?;
+    Ok((ensemble, masters))
 }
 
 /// Ends the work of a leader whenever its leadership is over.
@@ -104,6 +113,7 @@ impl Candidate {
         shutdown: &mut watch::Receiver<bool>,
     ) -> Result<(), StorageError> {
         check_revision(client, &self.ensemble).await?;
+        check_admission(client, &self.ensemble).await?;
         let parent = format!("{}/leader-curator", self.ensemble.path);
         let directory = zk::CreateMode::Persistent.with_acls(self.ensemble.acl());
         client.mkdir(&parent, &directory).await?;

@@ -25,14 +25,23 @@ struct Framework {
 }
 
 #[derive(Debug, Deserialize)]
-struct Info {
+pub struct Info {
     id: Id,
     name: String,
+    pub principal: Option<String>,
 }
 
 impl Frameworks {
     /// The request's body.
     pub const REQUEST: &str = r#"{"type":"GET_FRAMEWORKS"}"#;
+
+    /// What the framework with this id has registered with.
+    pub fn info(&self, id: &str) -> Option<&Info> {
+        let frameworks = self.get_frameworks.frameworks.iter();
+        frameworks
+            .map(|it| &it.framework_info)
+            .find(|info| info.id.value == id)
+    }
 
     /// The id of a framework with this name whose tasks run while no scheduler is connected for it.
     pub fn abandoned(&self, name: &str) -> Option<&str> {

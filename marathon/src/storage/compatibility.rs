@@ -33,29 +33,3 @@ pub async fn check_revision(client: &zk::Client, ensemble: &Ensemble) -> Result<
         }
     }
 }
-
-/// Fails if the original has apps here. Its data is left alone.
-pub async fn check_no_original_apps(client: &zk::Client, ensemble: &Ensemble) -> Result<(), StorageError> {
-    let list = async |path: String| match client.list_children(&path).await {
-        Err(zk::Error::NoNode) => Ok(Vec::new()),
-        listed => listed,
-    };
-    let path = format!("{}/state", ensemble.path);
-    let names = list(path.clone()).await?;
-    // Marathon up to 1.4 stores everything in one directory, newer ones in directories of directories.
-    let mut has_apps = names
-        .iter()
-        .any(|name| name.starts_with("app:") || name.starts_with("task:"));
-    for directory in ["apps", "instance", "pods"] {
-        for inner in list(format!("{path}/{directory}")).await? {
-            has_apps |= !list(format!("{path}/{directory}/{inner}")).await?.is_empty();
-        }
-    }
-    if has_apps {
-        return Err(StorageError::Incompatible(format!(
-            "ZooKeeper has apps of the original Marathon, in {path}. This one cannot read them, and has changed nothing. To bring \
-             them over, start the original again, and do what marathon/README.md says"
-        )));
-    }
-    Ok(())
-}

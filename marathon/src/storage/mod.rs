@@ -1,5 +1,6 @@
 //! What Marathon keeps in ZooKeeper.
 
+pub mod admission;
 pub mod compatibility;
 pub mod error;
 mod retention;

@@ -18,14 +18,15 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use zookeeper_client as zk;
 
-use super::compatibility::{check_no_original_apps, check_revision};
+use super::admission::check_admission;
+use super::compatibility::check_revision;
 use super::error::StorageError;
-use super::zookeeper::{Ensemble, retry};
+use super::zookeeper::{self, Ensemble, retry};
 use crate::engine::State;
 use crate::engine::stored::records::{Change, DIRECTORIES};
 
 /// The largest node and the largest transaction, in bytes. In the journal, they take a third more.
-const MAX_SIZE: usize = 400 * 1024;
+pub const MAX_SIZE: usize = 400 * 1024;
 const JOURNAL: &str = "journal";
 const FRAMEWORK: &str = "framework";
 
@@ -63,9 +64,7 @@ impl Store {
         };
         // A newer release may have led while this one waited for its turn.
         check_revision(&store.client, ensemble).await?;
-        if store.client.check_stat(&store.base).await?.is_none() {
-            check_no_original_apps(&store.client, ensemble).await?;
-        }
+        check_admission(&store.client, ensemble).await?;
         let options = zk::CreateMode::Persistent.with_acls(store.acl);
         let directories = DIRECTORIES.iter().chain([&JOURNAL, &"versions"]);
         let directories: Vec<String> = directories.map(|directory| store.path(directory)).collect();
@@ -170,7 +169,7 @@ impl Store {
             let text = |content: &Option<Vec<u8>>| content.as_ref().map(|content| STANDARD.encode(content));
             let changes = transaction.iter().map(|(name, content)| (name, text(content)));
             let part = encode(&changes.collect::<Vec<_>>());
-            retry(|_| create(self.client.create(path, &part, &options))).await?;
+            retry(|_| zookeeper::created(self.client.create(path, &part, &options))).await?;
         }
         self.transact(&[(JOURNAL.to_owned(), Some(encode(&journal)))])
             .await?;
@@ -182,14 +181,10 @@ impl Store {
 
     /// Divides a change of a large record into those of its nodes.
     fn divide(&self, (name, content): Change) -> Vec<Change> {
-        let node = |part: usize| match part {
-            0 => name.clone(),
-            part => format!("{name}~{part}"),
-        };
         let parts = content.as_deref().unwrap_or_default().chunks(MAX_SIZE);
         let mut changes: Vec<Change> = parts
             .enumerate()
-            .map(|(part, content)| (node(part), Some(content.to_vec())))
+            .map(|(part, content)| (node_of_part(&name, part), Some(content.to_vec())))
             .collect();
         let written: BTreeSet<String> = changes.iter().map(|(node, _)| node.clone()).collect();
         let prefix = format!("{name}~");
@@ -237,7 +232,7 @@ impl Store {
                 None => false,
             };
             if may_be_missing {
-                created.push(create(self.client.create(path, &[], &options)));
+                created.push(zookeeper::created(self.client.create(path, &[], &options)));
             }
         }
         // ZooKeeper handles the requests of a session in their order.
@@ -311,10 +306,10 @@ impl Store {
     }
 }
 
-/// Waits for the creation of a node, which may exist already.
-async fn create<T>(request: impl Future<Output = Result<T, zk::Error>>) -> Result<(), zk::Error> {
-    match request.await {
-        Ok(_) | Err(zk::Error::NodeExists) => Ok(()),
-        Err(error) => Err(error),
+/// The name of the node with one part of a record.
+pub fn node_of_part(record: &str, part: usize) -> String {
+    match part {
+        0 => record.to_owned(),
+        part => format!("{record}~{part}"),
     }
 }

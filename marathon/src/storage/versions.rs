@@ -14,6 +14,7 @@ use super::error::StorageError;
 use super::retention::{Retention, Version};
 use super::zookeeper::{self, Ensemble, retry};
 
+const DIRECTORY: &str = "versions";
 /// How many apps or versions are cleaned up at a time. Transactions wait behind these requests.
 const BATCH: usize = 64;
 
@@ -40,13 +41,22 @@ pub struct Cleanup {
     retention: Retention,
 }
 
+fn name_of(app: &str) -> String {
+    app.replace('/', "_")
+}
+
+/// The node of a version, below `<zk path>/mesoscloud`.
+pub fn node_of(app: &App) -> String {
+    format!("{DIRECTORY}/{}/{}", name_of(&app.id), app.version)
+}
+
 impl Versions {
     pub fn new(client: zk::Client, ensemble: &Ensemble) -> (Self, Cleanup) {
         let (sender, notices) = mpsc::unbounded_channel();
         let versions = Self {
             client,
             acl: ensemble.acl(),
-            base: format!("{}/versions", ensemble.state_path()),
+            base: format!("{}/{DIRECTORY}", ensemble.state_path()),
             notices: sender,
         };
         let cleanup = Cleanup {
@@ -58,7 +68,7 @@ impl Versions {
     }
 
     fn directory(&self, app: &str) -> String {
-        format!("{}/{}", self.base, app.replace('/', "_"))
+        format!("{}/{}", self.base, name_of(app))
     }
 
     fn path(&self, app: &str, version: &str) -> String {

@@ -8,6 +8,8 @@ use zookeeper_client as zk;
 
 use super::error::{StorageError, is_connection_loss};
 
+/// The directory with all that this Marathon stores, below its path.
+pub const OWN_DIRECTORY: &str = "mesoscloud";
 /// The pause between two attempts to connect.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// Servers grant no shorter sessions anyway, and the client gives up connecting after this time.
@@ -52,7 +54,7 @@ impl Ensemble {
 
     /// Below it is all that Marathon stores. `<path>/state` belongs to the original.
     pub fn state_path(&self) -> String {
-        format!("{}/mesoscloud", self.path)
+        format!("{}/{OWN_DIRECTORY}", self.path)
     }
 
     /// What is created belongs to the user, if there is one. Otherwise everybody may change it.
@@ -107,6 +109,14 @@ pub async fn retry<T, F: Future<Output = Result<T, zk::Error>>>(
             Err(_) => attempt += 1,
             Ok(result) => return Ok(result),
         }
+    }
+}
+
+/// Waits for the creation of a node, which may exist already.
+pub async fn created<T>(request: impl Future<Output = Result<T, zk::Error>>) -> Result<(), zk::Error> {
+    match request.await {
+        Ok(_) | Err(zk::Error::NodeExists) => Ok(()),
+        Err(error) => Err(error),
     }
 }
 

@@ -13,3 +13,4 @@ mod registration;
 mod state;
 mod stored;
 mod survival;
+mod takeover;

@@ -107,6 +107,28 @@ pub struct HealthView<'a> {
     history: &'a History,
 }
 
+/// The results of a check as the original's API shows them.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ShownHealth {
+    pub alive: bool,
+    #[serde(flatten)]
+    history: History,
+}
+
+impl From<&ShownHealth> for Health {
+    fn from(shown: &ShownHealth) -> Self {
+        Self {
+            verdict: if shown.alive {
+                Verdict::Alive
+            } else {
+                Verdict::Failing
+            },
+            history: shown.history.clone(),
+            ..Self::default()
+        }
+    }
+}
+
 impl Health {
     /// The health of a task that is being launched.
     pub fn pending() -> Self {

@@ -2,8 +2,8 @@
 
 pub(super) mod collection;
 pub mod health;
-pub(super) mod place;
-pub(super) mod ports;
+pub mod place;
+pub mod ports;
 pub mod probe;
 pub mod readiness;
 pub mod task;

@@ -9,15 +9,17 @@ pub type Place = BTreeMap<String, String>;
 
 /// The place of the agent that makes an offer.
 pub fn of_offer(offer: &Offer) -> Place {
-    let attributes = offer.attributes.iter();
+    of_agent(&offer.hostname, &offer.attributes, offer.fault_domain())
+}
+
+/// The place of an agent. `domain` is its region and its zone.
+pub fn of_agent(hostname: &str, attributes: &[Attribute], domain: Option<(&str, &str)>) -> Place {
+    let attributes = attributes.iter();
     let mut place: Place = attributes
         .filter_map(|it| Some((it.name.clone(), attribute_text(it)?)))
         .collect();
-    let mut own = vec![
-        ("hostname", offer.hostname.as_str()),
-        ("@hostname", &offer.hostname),
-    ];
-    if let Some((region, zone)) = offer.fault_domain() {
+    let mut own = vec![("hostname", hostname), ("@hostname", hostname)];
+    if let Some((region, zone)) = domain {
         own.extend([("@region", region), ("@zone", zone)]);
     }
     place.extend(

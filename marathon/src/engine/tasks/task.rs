@@ -133,13 +133,23 @@ impl Task {
 
     /// The id of the app to which a task with this id belongs. Names of apps contain no `_`.
     pub fn app_of(id: &str) -> Option<String> {
-        let (prefix, _) = id.rsplit_once(INSTANCE)?;
+        let (prefix, _) = Self::instance_of(id).rsplit_once(['.', '_'])?;
         Some(format!("/{}", prefix.replace('_', "/")))
     }
 
-    /// A task's id without the number of the attempt.
+    /// A task's id without the container's name and the number of the attempt. Tasks that were taken over can have the ids of any
+    /// version of the original (`Task.scala`), and these parts are optional there.
     pub fn instance_of(id: &str) -> &str {
-        id.rsplit_once("._app.").map_or(id, |(instance, _)| instance)
+        let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+        let id = id
+            .rsplit_once('.')
+            .filter(|(_, attempt)| is_number(attempt))
+            .map_or(id, |(rest, _)| rest);
+        let containers = ["._app", ".$anon"];
+        containers
+            .into_iter()
+            .find_map(|name| id.strip_suffix(name))
+            .unwrap_or(id)
     }
 
     /// The id of the task that follows this one when it has ended.
@@ -240,6 +250,33 @@ impl Task {
             started_at: self.started_at,
             version: &self.version,
             health_check_results: results.collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_of_every_version_name_their_app_and_their_instance() {
+        let uuid = "759afd71-015b-11f2-a5ab-da8c1767507f";
+        for app in ["/web", "/shop/web", "/a.b/1.2", "/a.instance-b", "/7"] {
+            let prefix = app[1..].replace('/', "_");
+            for (kind, rest) in [
+                ("_", ""),
+                (".", ""),
+                (".", ".3"),
+                (".marathon-", ".$anon"),
+                (".marathon-", ".$anon.2"),
+                (".marathon-", "._app.1"),
+                (".instance-", "._app.12"),
+            ] {
+                let instance = format!("{prefix}{kind}{uuid}");
+                let id = format!("{instance}{rest}");
+                assert_eq!(Task::app_of(&id).as_deref(), Some(app), "{id}");
+                assert_eq!(Task::instance_of(&id), instance);
+            }
         }
     }
 }

@@ -1,0 +1,87 @@
+//! The settings, and the connections that they name.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use axum::body::Body;
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioExecutor;
+use serde_json::Value;
+use zookeeper_client as zk;
+
+const RECORDED: &str = include_str!("../../../marathon/tests/recorded/takeover-1.11.24.json");
+const RECORDED_OLD: &str = include_str!("../../../marathon/tests/recorded/takeover-1.1.1.json");
+pub const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+pub struct Settings {
+    /// Whether it is version 1.1.1.
+    pub is_old: bool,
+    /// Responses of the real one.
+    pub recorded: Value,
+    pub zk: String,
+    pub master: String,
+    pub hostname: String,
+    pub port: String,
+    pub role: String,
+}
+
+/// A setting of the original, such as `HTTP_PORT`.
+pub fn variable(name: &str) -> Option<String> {
+    std::env::var(format!("MARATHON_{name}")).ok()
+}
+
+impl Settings {
+    pub fn read() -> Result<Self> {
+        let version = std::env::var("ORIGINAL_VERSION").unwrap_or_else(|_| "1.11.24".to_owned());
+        let is_old = version == "1.1.1";
+        ensure!(
+            is_old || version == "1.11.24",
+            "ORIGINAL_VERSION must be 1.11.24 or 1.1.1"
+        );
+        let required = |name| variable(name).with_context(|| format!("MARATHON_{name} is not set"));
+        Ok(Self {
+            is_old,
+            recorded: serde_json::from_str(if is_old { RECORDED_OLD } else { RECORDED })?,
+            zk: required("ZK")?,
+            master: required("MASTER")?,
+            hostname: required("HOSTNAME")?,
+            // Kubernetes sets it to an address if there is a Service named `marathon-http`.
+            port: variable("HTTP_PORT")
+                .filter(|port| !port.contains(':'))
+                .unwrap_or_else(|| "8080".to_owned()),
+            role: variable("MESOS_ROLE").unwrap_or_else(|| "*".to_owned()),
+        })
+    }
+
+    pub fn address(&self) -> String {
+        format!("{}:{}", self.hostname, self.port)
+    }
+}
+
+/// A session with the servers of `zk://user:password@host:port,…/path`, and the path.
+pub async fn connect(url: &str) -> Result<(zk::Client, String)> {
+    let rest = url.trim_start_matches("zk://");
+    let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
+    let (hosts, path) = rest
+        .split_once('/')
+        .context("the address of ZooKeeper has no path")?;
+    let timeout = variable("ZK_SESSION_TIMEOUT").map_or(Ok(10_000), |millis| millis.parse())?;
+    loop {
+        let mut connector = zk::Client::connector()
+            .with_session_timeout(Duration::from_millis(timeout))
+            .with_server_version(3, 4, 8);
+        if !login.is_empty() {
+            connector = connector.with_auth("digest", login.as_bytes());
+        }
+        match connector.connect(hosts).await {
+            Ok(client) => return Ok((client, format!("/{path}"))),
+            Err(error) => eprintln!("cannot connect to ZooKeeper: {error}"),
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+}
+
+pub fn http() -> Client<HttpConnector, Body> {
+    Client::builder(TokioExecutor::new()).build_http()
+}

@@ -1,0 +1,26 @@
+//! The first records of a state that was taken over from the original.
+
+use super::records::Change;
+use crate::engine::effects::Key;
+use crate::engine::scheduling::plan::is_outdated;
+use crate::engine::state::State;
+
+impl State {
+    /// All records of a state without deployments, whose framework, groups, apps and tasks have just been filled in.
+    pub fn into_imported_records(mut self) -> Vec<Change> {
+        let mut keys = vec![Key::Framework];
+        for (id, group) in &self.groups {
+            self.history
+                .restore_versions(id.clone(), vec![group.version.clone()]);
+            keys.push(Key::Group(id.clone()));
+        }
+        for (id, app) in &self.apps {
+            // Its deployment was cancelled, and the original would not have replaced these tasks either.
+            if self.tasks.of(id).any(|task| is_outdated(app, task)) {
+                self.halted.insert(id.clone());
+            }
+            keys.extend([Key::App(id.clone()), Key::Tasks(id.clone())]);
+        }
+        self.records(&keys)
+    }
+}

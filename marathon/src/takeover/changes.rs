@@ -1,0 +1,88 @@
+//! What MesosCloud's Marathon has done since the takeover, of which the original knows nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::takeover::{Change, ChangeKind};
+
+use super::instances::Instance;
+use super::nodes::Nodes;
+use crate::engine::apps::tree::{Group, Tree};
+use crate::engine::{Rules, State};
+use crate::storage::zookeeper::OWN_DIRECTORY;
+
+/// The stored state, and the ids of the apps and groups whose records cannot be read.
+pub fn own_state(nodes: &Nodes) -> (State, BTreeSet<String>) {
+    let (mut state, mut unreadable) = (State::new(Rules::default()), BTreeSet::new());
+    for (path, _) in nodes.below(OWN_DIRECTORY).filter(|(path, _)| !path.contains('~')) {
+        let name = &path[OWN_DIRECTORY.len() + 1..];
+        let (directory, id) = name.split_once('/').unwrap_or((name, ""));
+        if matches!(directory, "framework" | "apps" | "groups" | "tasks")
+            && let Some(record) = nodes.record(path)
+            && state.restore(name, &record).is_err()
+        {
+            unreadable.insert(id.replace('_', "/"));
+        }
+    }
+    (state, unreadable)
+}
+
+/// How the apps and groups differ from the imported ones. What cannot be read may have been changed.
+pub fn since(imported: &Tree, present: &State, unreadable: &BTreeSet<String>) -> Vec<Change> {
+    let mut kinds = BTreeMap::new();
+    let of_group = |old: &Group, new: &Group| {
+        let unversioned = |group: &Group| Group {
+            version: String::new(),
+            ..group.clone()
+        };
+        (unversioned(old) != unversioned(new)).then_some(ChangeKind::Changed)
+    };
+    kinds.extend(differences(&imported.groups, &present.groups, of_group));
+    kinds.extend(differences(&imported.apps, &present.apps, |old, new| {
+        of_app(old, new)
+    }));
+    kinds.extend(unreadable.iter().map(|id| (id, ChangeKind::Changed)));
+    let changes = kinds
+        .into_iter()
+        .map(|(id, kind)| Change { id: id.clone(), kind });
+    changes.collect()
+}
+
+/// A restart changes only the version, and there is nothing to undo.
+fn of_app(old: &App, new: &App) -> Option<ChangeKind> {
+    let comparable = App {
+        instances: old.instances,
+        version: old.version.clone(),
+        version_info: old.version_info.clone(),
+        ..new.clone()
+    };
+    if comparable == *old {
+        (old.instances != new.instances).then_some(ChangeKind::Scaled)
+    } else {
+        Some(ChangeKind::Changed)
+    }
+}
+
+fn differences<'a, T>(
+    old: &'a BTreeMap<String, T>,
+    new: &'a BTreeMap<String, T>,
+    compare: impl Fn(&T, &T) -> Option<ChangeKind>,
+) -> impl Iterator<Item = (&'a String, ChangeKind)> {
+    let created = new.keys().filter(|id| !old.contains_key(*id));
+    let others = old.iter().filter_map(move |(id, old)| match new.get(id) {
+        Some(new) => Some((id, compare(old, new)?)),
+        None => Some((id, ChangeKind::Deleted)),
+    });
+    others.chain(created.map(|id| (id, ChangeKind::Created)))
+}
+
+/// The ids of the tasks that the original does not know as running.
+pub fn unknown_tasks(known: &[Instance], present: &State) -> Vec<String> {
+    let known = known.iter().map(|instance| &instance.task);
+    let known: BTreeSet<&String> = known
+        .filter(|task| !task.state.is_terminal())
+        .map(|task| &task.id)
+        .collect();
+    let ids = present.tasks.values().map(|task| &task.id);
+    ids.filter(|id| !known.contains(id)).cloned().collect()
+}

@@ -1,0 +1,179 @@
+//! What `prepare` has read from the original's API, and the records that `commit` makes of it and of the original's tasks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::record::encode;
+use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::takeover::Original;
+use mesoscloud_marathon_api::time::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::instances::Instance;
+use super::layout::{Layout, Stamp};
+use super::nodes::divide;
+use crate::engine::apps::tree::{Group, Tree};
+use crate::engine::scheduling::plan::is_outdated;
+use crate::engine::tasks::health::{Health, ShownHealth};
+use crate::engine::tasks::ports;
+use crate::engine::tasks::task::{IpAddress, Task, TaskFailure};
+use crate::engine::{Rules, State};
+use crate::mesos::TaskState;
+use crate::storage::versions;
+use crate::storage::zookeeper::OWN_DIRECTORY;
+
+/// The original as its API has shown it. It stays stored after the commit, because the way back compares with it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Import {
+    pub layout: Layout,
+    pub stamp: Stamp,
+    pub framework: String,
+    pub tree: Tree,
+    /// The other definitions that tasks have, by app and version.
+    pub earlier: BTreeMap<String, BTreeMap<String, Shared<App>>>,
+    /// The tasks that had not ended, by their ids.
+    pub tasks: BTreeMap<String, ShownTask>,
+    failures: Vec<TaskFailure>,
+}
+
+/// What the API adds to a task's node.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ShownTask {
+    id: String,
+    app_id: String,
+    /// Ended tasks have none.
+    version: Option<Timestamp>,
+    pub staged_at: Option<Timestamp>,
+    /// Version 1.1.1 shows none.
+    state: Option<TaskState>,
+    ip_addresses: Option<Vec<IpAddress>>,
+    /// Early versions show `null` for a check without a result.
+    health_check_results: Option<Vec<Option<ShownHealth>>>,
+}
+
+impl Import {
+    /// The import of an original whose nodes had this stamp before its API was read. It has no earlier definitions yet.
+    pub fn new(original: Original, stamp: Stamp) -> Self {
+        let groups = original.groups.into_iter().map(|group| {
+            let (dependencies, version) = (group.dependencies, group.version.to_string());
+            (
+                group.id,
+                Group {
+                    dependencies,
+                    version,
+                },
+            )
+        });
+        let shown = original.apps.iter().map(|app| &app.shown);
+        let tasks = shown.clone().filter_map(|app| app["tasks"].as_array()).flatten();
+        let tasks = tasks.filter_map(|task| ShownTask::deserialize(task).ok());
+        let tasks =
+            tasks.filter(|task| task.version.is_some() && !task.state.is_some_and(TaskState::is_terminal));
+        Self {
+            layout: Layout::of(original.version),
+            stamp,
+            framework: original.framework,
+            earlier: BTreeMap::new(),
+            tasks: tasks.map(|task| (task.id.clone(), task)).collect(),
+            failures: shown
+                .filter_map(|app| TaskFailure::deserialize(&app["lastTaskFailure"]).ok())
+                .collect(),
+            tree: Tree {
+                groups: groups.collect(),
+                apps: original
+                    .apps
+                    .into_iter()
+                    .map(|it| (it.app.id.clone(), it.app.into()))
+                    .collect(),
+            },
+        }
+    }
+
+    /// The apps and versions of which there are tasks, but no definitions.
+    pub fn missing_versions(&self) -> BTreeSet<(String, String)> {
+        let tasks = self.tasks.values();
+        let versions = tasks.filter_map(|task| Some((task.app_id.clone(), task.version?.to_string())));
+        versions
+            .filter(|(app, version)| self.definition(app, version).is_none())
+            .collect()
+    }
+
+    pub fn add_earlier(&mut self, app: App) {
+        let versions = self.earlier.entry(app.id.clone()).or_default();
+        versions.insert(app.version.clone(), app.into());
+    }
+
+    fn definition(&self, app: &str, version: &str) -> Option<&Shared<App>> {
+        let present = self
+            .tree
+            .apps
+            .get(app)
+            .filter(|present| present.version == version);
+        present.or_else(|| self.earlier.get(app)?.get(version))
+    }
+
+    /// The state in which MesosCloud's Marathon goes on.
+    pub fn state(&self, instances: Vec<Instance>) -> State {
+        let mut state = State::new(Rules::default());
+        state.framework = Some(self.framework.clone());
+        state.groups.extend(self.tree.groups.clone());
+        state.apps.clone_from(&self.tree.apps);
+        let failures = self
+            .failures
+            .iter()
+            .map(|failure| (failure.app_id.clone(), failure.clone()));
+        state.failures = failures.collect();
+        for Instance { mut task, .. } in instances {
+            // What is left of a deleted app is killed as unknown.
+            let Some(app) = self.tree.apps.get(&task.app) else {
+                continue;
+            };
+            if !task.state.is_terminal() {
+                self.complete(&mut task, app);
+                state.tasks.insert(task);
+            }
+        }
+        state
+    }
+
+    /// Adds what follows from a task's definition, and its health.
+    fn complete(&self, task: &mut Task, present: &Shared<App>) {
+        // The original may have forgotten the definition. Checks that are not the task's own could kill it.
+        let equal = Some(present).filter(|_| !is_outdated(present, task) && task.version <= present.version);
+        if let Some(app) = self.definition(&task.app, &task.version).or(equal) {
+            task.checks = app.health_checks.clone();
+            task.endpoints = ports::endpoints(app, &task.ports);
+        }
+        let shown = self.tasks.get(&task.id);
+        if task.ip_addresses.is_empty() {
+            task.ip_addresses = shown.and_then(|it| it.ip_addresses.clone()).unwrap_or_default();
+        }
+        let results = shown.and_then(|it| it.health_check_results.as_ref());
+        let results: Vec<&ShownHealth> = results.into_iter().flatten().flatten().collect();
+        // Nothing tells to which check a result belongs, so the worst counts for all.
+        let worst = results.iter().min_by_key(|result| result.alive);
+        let health = match worst {
+            Some(result) if !result.alive || results.len() >= task.checks.len() => Health::from(*result),
+            _ if task.started_at.is_none() => Health::pending(),
+            _ => Health::default(),
+        };
+        task.health = vec![health; task.checks.len()];
+    }
+
+    /// The nodes that MesosCloud's Marathon reads.
+    pub fn nodes(&self, state: State) -> Vec<(String, Vec<u8>)> {
+        let records = state.into_imported_records().into_iter();
+        let records = records.flat_map(|(name, record)| divide(&name, &record.unwrap_or_default()));
+        let apps = self
+            .tree
+            .apps
+            .values()
+            .chain(self.earlier.values().flat_map(BTreeMap::values));
+        let versions = apps.map(|app| (versions::node_of(app), encode(app)));
+        let nodes = records.chain(versions);
+        nodes
+            .map(|(name, data)| (format!("{OWN_DIRECTORY}/{name}"), data))
+            .collect()
+    }
+}

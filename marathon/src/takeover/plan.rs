@@ -1,0 +1,318 @@
+//! What each command writes and reports, decided from a copy of the nodes.
+//!
+//! One transaction of `commit` fences the original and makes the records count, and one of `revert` does the opposite. All other writes
+//! change only what does not count at that moment. So wherever a command is killed, exactly one of the two Marathons can run.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use mesoscloud_marathon_api::record::{decode, encode};
+use mesoscloud_marathon_api::takeover::{MARK_NODE, Mark, Obstacle, Outcome, Phase, Report};
+use mesoscloud_marathon_api::time::Timestamp;
+
+use super::changes;
+use super::import::{Import, ShownTask};
+use super::instances::{self, Instance};
+use super::layout::{ELECTIONS, candidates};
+use super::nodes::{Nodes, Operation, Write, Writer, divide};
+use crate::storage::admission::{self, FENCE, STORAGE_VERSION};
+use crate::storage::zookeeper::OWN_DIRECTORY;
+
+const IMPORT_NODE: &str = "takeover/import";
+/// How far the original's clock may be behind this one.
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(60);
+
+/// The writes of a command, and its report if they all succeed.
+#[derive(Debug)]
+pub struct Plan {
+    pub writes: Vec<Write>,
+    pub report: Report,
+}
+
+/// Why a command writes nothing.
+#[derive(Debug)]
+pub enum Stop {
+    /// It can go on when no Marathon stands for election.
+    Occupied(Report),
+    End(Report),
+}
+
+impl From<Obstacle> for Stop {
+    fn from(obstacle: Obstacle) -> Self {
+        Self::End(Report::blocked(vec![obstacle]))
+    }
+}
+
+impl From<Report> for Stop {
+    fn from(report: Report) -> Self {
+        Self::End(report)
+    }
+}
+
+fn mark(nodes: &Nodes) -> Result<Option<Mark>, Obstacle> {
+    admission::read_mark(nodes.data(MARK_NODE)).map_err(Obstacle::lasting)
+}
+
+fn phase(phase: Phase) -> Vec<u8> {
+    encode(&Mark::from(phase))
+}
+
+fn stored_import(nodes: &Nodes) -> Option<Import> {
+    decode(&nodes.record(IMPORT_NODE)?).ok()
+}
+
+fn has_own_apps(nodes: &Nodes) -> bool {
+    let records = ["apps", "tasks"].map(|name| nodes.below(&format!("{OWN_DIRECTORY}/{name}")));
+    records
+        .into_iter()
+        .flatten()
+        .any(|(_, node)| !node.data.is_empty())
+}
+
+fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Stops unless the original's data is what counts. Returns whether an import is stored.
+pub fn require_original(nodes: &Nodes) -> Result<bool, Stop> {
+    match mark(nodes)?.map(|mark| mark.phase) {
+        Some(Phase::Committed) => Err(match admission::check_fence(nodes.data(STORAGE_VERSION)) {
+            Ok(()) => Report::new(Outcome::TakenOver, "the original has been taken over already").into(),
+            Err(reason) => Obstacle::lasting(reason).into(),
+        }),
+        None if has_own_apps(nodes) => Err(Obstacle::lasting(format!(
+            "MesosCloud's Marathon has apps of its own in ZooKeeper, which a takeover would replace; if they are no longer needed, \
+             delete the node {OWN_DIRECTORY} below the path of --zk"
+        ))
+        .into()),
+        phase => Ok(phase == Some(Phase::Prepared)),
+    }
+}
+
+fn read_instances(import: &Import, nodes: &Nodes, now: Timestamp) -> Result<Vec<Instance>, Obstacle> {
+    instances::read(import.layout, nodes, now).map_err(|path| {
+        Obstacle::lasting(format!(
+            "the original's node {path} in ZooKeeper cannot be read; kill that task with wipe=true"
+        ))
+    })
+}
+
+/// Compares what the API has shown with the nodes from before and after. That also proves that this program understands them.
+/// `now` is a time before the first of them were read.
+pub fn check(import: &Import, before: &Nodes, after: &Nodes, now: Timestamp) -> Result<Report, Stop> {
+    let (layout, tree) = (import.layout, &import.tree);
+    let stamp = layout.stamp(after);
+    let has_root = match (layout.root_version(after), tree.groups.get("/")) {
+        (Some(stored), Some(shown)) => stored.to_string() == shown.version,
+        _ => stamp.root.is_none() && tree.apps.is_empty(),
+    };
+    let instances = read_instances(import, after, now)?;
+    let earlier = read_instances(import, before, now)?;
+    let stored: BTreeSet<&String> = earlier.iter().map(|instance| &instance.task.id).collect();
+    // Younger ones can have come and gone between two reads.
+    let is_old = |task: &ShownTask| task.staged_at.is_some_and(|at| at + MAX_CLOCK_SKEW < now);
+    let has_tasks = import
+        .tasks
+        .iter()
+        .all(|(id, task)| stored.contains(id) || !is_old(task));
+    let agreements = [
+        ("the apps", has_root && stamp.is_unchanged_since(&import.stamp)),
+        (
+            "the framework",
+            stamp.framework.as_ref() == Some(&import.framework),
+        ),
+        ("the tasks", has_tasks),
+        (
+            "the storage version",
+            after.data(STORAGE_VERSION).is_some_and(|data| data != FENCE),
+        ),
+    ];
+    if let Some((what, _)) = agreements.into_iter().find(|(_, agrees)| !agrees) {
+        return Err(Obstacle::transient(format!(
+            "the original's API and its nodes in ZooKeeper disagree about {what}, as they do during a change; try again"
+        ))
+        .into());
+    }
+    let (apps, tasks) = (
+        count(tree.apps.len(), "app"),
+        import.state(instances).tasks.values().count(),
+    );
+    let message = format!("{apps} with {} can be taken over", count(tasks, "task"));
+    Ok(Report::new(Outcome::Ready, message))
+}
+
+/// Stores an import that has passed [`check`].
+pub fn prepare(nodes: &Nodes, import: &Import) -> Result<Plan, Stop> {
+    require_original(nodes)?;
+    let mut writer = Writer::new(nodes, MARK_NODE);
+    writer.set_guard(phase(Phase::Void), Vec::new());
+    writer.clear(MARK_NODE);
+    writer.put(divide(IMPORT_NODE, &encode(import)));
+    writer.set_guard(phase(Phase::Prepared), Vec::new());
+    let message = format!(
+        "the import of {} is prepared; stop every original now, the standbys first",
+        count(import.tree.apps.len(), "app")
+    );
+    Ok(Plan {
+        writes: writer.writes,
+        report: Report::new(Outcome::Prepared, message),
+    })
+}
+
+pub fn commit(nodes: &Nodes, now: Timestamp) -> Result<Plan, Stop> {
+    let changed = |what: &str| {
+        let message =
+            format!("{what}, so nothing was fenced; start the original again, and repeat the takeover");
+        Stop::End(Report::new(Outcome::Changed, message))
+    };
+    let import = require_original(nodes)?.then(|| stored_import(nodes)).flatten();
+    let import = import.ok_or_else(|| changed("no import is prepared"))?;
+    let is_unchanged = import.layout.stamp(nodes).is_unchanged_since(&import.stamp);
+    let replaced = nodes.0.get(STORAGE_VERSION).filter(|_| is_unchanged);
+    let replaced =
+        replaced.ok_or_else(|| changed("the original's apps have changed since they were read"))?;
+    require_vacancy(nodes)?;
+    let state = import.state(read_instances(&import, nodes, now)?);
+    let message = format!(
+        "the original is fenced; start MesosCloud's Marathon, which goes on with {} and {}",
+        count(state.apps.len(), "app"),
+        count(state.tasks.values().count(), "task")
+    );
+
+    let mut writer = Writer::new(nodes, MARK_NODE);
+    writer.set_guard(phase(Phase::Prepared), Vec::new());
+    writer.clear(OWN_DIRECTORY);
+    writer.put(import.nodes(state));
+    let mut operations = hold_vacancy(&mut writer, nodes);
+    operations.push(Operation::Expect(STORAGE_VERSION.to_owned(), replaced.version));
+    operations.push(Operation::Set(STORAGE_VERSION.to_owned(), FENCE.to_vec()));
+    let mark = Mark {
+        phase: Phase::Committed,
+        storage_version: replaced.data.clone(),
+    };
+    writer.set_guard(encode(&mark), operations);
+    Ok(Plan {
+        writes: writer.writes,
+        report: Report::new(Outcome::TakenOver, message),
+    })
+}
+
+fn require_vacancy(nodes: &Nodes) -> Result<(), Stop> {
+    let candidates = candidates(nodes);
+    if candidates.is_empty() {
+        return Ok(());
+    }
+    let obstacle = |address| {
+        Obstacle::transient(format!(
+            "the Marathon at {address} still stands for election; stop it"
+        ))
+    };
+    Err(Stop::Occupied(Report::blocked(
+        candidates.iter().map(obstacle).collect(),
+    )))
+}
+
+/// Fails if a Marathon has stood for election since the nodes were read, and returns operations that fail if one stands at that moment.
+/// A transaction can only test whether a directory is empty by deleting it. Each Marathon creates its own again.
+fn hold_vacancy(writer: &mut Writer<'_>, nodes: &Nodes) -> Vec<Operation> {
+    let elections = ELECTIONS.map(str::to_owned);
+    writer.writes.push(Write::Create(elections.to_vec()));
+    for election in &elections {
+        let version = nodes.0.get(election).map_or(0, |node| node.children_version);
+        writer
+            .writes
+            .push(Write::ExpectChildren(election.clone(), version));
+    }
+    elections.map(Operation::Delete).into()
+}
+
+/// The flags of `revert`.
+#[derive(Debug, Clone, Copy, Default, clap::Args)]
+#[command(rename_all = "snake_case")]
+pub struct Revert {
+    /// Only say what would happen. MesosCloud's Marathon may run meanwhile
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Go back even if that undoes changes of apps and groups
+    #[arg(long)]
+    pub discard_changes: bool,
+}
+
+pub fn revert(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Plan, Stop> {
+    let mut writer = Writer::new(nodes, MARK_NODE);
+    let is_fenced = nodes.data(STORAGE_VERSION) == Some(FENCE);
+    let mut report = Report::new(Outcome::Reverted, "the original is not fenced, and can run");
+    let mut operations = Vec::new();
+    match mark(nodes)? {
+        None if is_fenced || has_own_apps(nodes) => {
+            let reason = "ZooKeeper has no record of a takeover, so there is no way back; move the apps to a new original instead";
+            return Err(Obstacle::lasting(reason).into());
+        }
+        None => return Err(report.into()),
+        Some(mark) if mark.phase == Phase::Committed => {
+            report = consequences(nodes, flags, now)?;
+            require_vacancy(nodes)?;
+            operations = hold_vacancy(&mut writer, nodes);
+            if is_fenced {
+                operations.push(Operation::Set(STORAGE_VERSION.to_owned(), mark.storage_version));
+            }
+        }
+        Some(_) if flags.dry_run => return Err(report.into()),
+        Some(_) => {}
+    }
+    writer.set_guard(phase(Phase::Void), operations);
+    writer.remove(OWN_DIRECTORY);
+    writer.remove(MARK_NODE);
+    Ok(Plan {
+        writes: writer.writes,
+        report,
+    })
+}
+
+/// The report of the way back after a commit. Stops unless it is to be taken now.
+fn consequences(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Report, Stop> {
+    let is_intact = |import: &Import| match nodes.data(STORAGE_VERSION) {
+        Some(FENCE) => import.layout.stamp(nodes).is_unchanged_since(&import.stamp),
+        // Somebody has taken the fence away, and the original may have run since.
+        version => version.is_some(),
+    };
+    let import = stored_import(nodes).filter(is_intact).ok_or_else(|| {
+        Obstacle::lasting("the original's data has been deleted, so there is no way back; move the apps to a new original instead")
+    })?;
+    let (present, unreadable) = changes::own_state(nodes);
+    if nodes.0.contains_key(OWN_DIRECTORY) && present.framework.as_ref() != Some(&import.framework) {
+        let reason = "the original's framework has been torn down, so there is no way back; move the apps to a new original instead";
+        return Err(Obstacle::lasting(reason).into());
+    }
+    let known = read_instances(&import, nodes, now)?;
+    let changes = changes::since(&import.tree, &present, &unreadable);
+    let restarts = changes::unknown_tasks(&known, &present);
+    let cost = format!(
+        "undoes {} and restarts {}",
+        count(changes.len(), "change"),
+        count(restarts.len(), "task")
+    );
+    let (outcome, message) = if !changes.is_empty() && !flags.discard_changes {
+        (
+            Outcome::Unconfirmed,
+            format!("the way back {cost}; confirm that with --discard_changes"),
+        )
+    } else if flags.dry_run {
+        (Outcome::Ready, format!("the way back {cost}"))
+    } else {
+        (
+            Outcome::Reverted,
+            format!("the fence is gone; start the original, which {cost}"),
+        )
+    };
+    let report = Report {
+        changes,
+        restarts,
+        ..Report::new(outcome, message)
+    };
+    if outcome == Outcome::Reverted {
+        Ok(report)
+    } else {
+        Err(report.into())
+    }
+}

@@ -1,0 +1,412 @@
+//! The commands on the recorded nodes of a real original, in a ZooKeeper that is a map.
+
+use std::collections::BTreeSet;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use mesoscloud_marathon_api::record::encode;
+use mesoscloud_marathon_api::takeover::{
+    ChangeKind, MARK_NODE, Original, Outcome, Report, Responses, read_definition,
+};
+use mesoscloud_marathon_api::time::Timestamp;
+use serde_json::{Value, json};
+
+use super::changes::own_state;
+use super::import::Import;
+use super::layout::Layout;
+use super::nodes::{Node, Nodes, Operation, Write};
+use super::plan::{self, Plan, Revert, Stop};
+use crate::storage::admission::{FENCE, STORAGE_VERSION, check_takeover};
+
+const RECORDED: &str = include_str!("../../tests/recorded/takeover-1.11.24.json");
+const ROOT: &str = "state/group/2/root";
+const CANDIDATE: &str = "leader-curator/_c_1-latch-0000000001";
+const NOW: Timestamp = Timestamp::EPOCH;
+const DISCARD: Revert = Revert {
+    dry_run: false,
+    discard_changes: true,
+};
+
+impl Nodes {
+    /// Sets a node as another program would.
+    fn set(&mut self, path: &str, data: &[u8]) {
+        for (end, _) in path.match_indices('/').chain([(path.len(), "")]) {
+            assert!(self.apply(&Write::Create(vec![path[..end].to_owned()])));
+        }
+        assert!(self.operate(&Operation::Set(path.to_owned(), data.to_vec())));
+    }
+
+    fn remove(&mut self, path: &str) {
+        assert!(self.operate(&Operation::Delete(path.to_owned())));
+    }
+
+    /// Returns whether the parent exists.
+    fn count_child(&mut self, path: &str) -> bool {
+        let Some((parent, _)) = path.rsplit_once('/') else {
+            return true;
+        };
+        self.0
+            .get_mut(parent)
+            .map(|node| node.children_version += 1)
+            .is_some()
+    }
+
+    fn operate(&mut self, operation: &Operation) -> bool {
+        match operation {
+            Operation::Expect(path, version) => self.0.get(path).is_some_and(|node| node.version == *version),
+            Operation::Set(path, data) => {
+                let set = |node: &mut Node| (node.data, node.version) = (data.clone(), node.version + 1);
+                self.0.get_mut(path).map(set).is_some()
+            }
+            Operation::Delete(path) => {
+                self.below(path).next().is_none() && self.0.remove(path).is_some() && self.count_child(path)
+            }
+        }
+    }
+
+    /// Returns whether ZooKeeper would accept it.
+    fn apply(&mut self, write: &Write) -> bool {
+        match write {
+            Write::Create(paths) => paths.iter().all(|path| {
+                self.0.contains_key(path)
+                    || self.count_child(path) && self.0.insert(path.clone(), Node::default()).is_none()
+            }),
+            Write::ExpectChildren(path, version) => self
+                .0
+                .get(path)
+                .is_some_and(|node| node.children_version == *version),
+            Write::Transaction(operations) => {
+                let mut changed = self.clone();
+                let is_accepted = operations.iter().all(|operation| changed.operate(operation));
+                if is_accepted {
+                    *self = changed;
+                }
+                is_accepted
+            }
+        }
+    }
+
+    fn run(&mut self, command: impl Fn(&Self) -> Result<Plan, Stop>) -> Report {
+        match command(self) {
+            Ok(Plan { writes, report }) => {
+                assert!(writes.iter().all(|write| self.apply(write)));
+                report
+            }
+            Err(Stop::End(report) | Stop::Occupied(report)) => report,
+        }
+    }
+
+    fn admits_own(&self) -> bool {
+        match check_takeover(self.data(MARK_NODE), self.data(STORAGE_VERSION)) {
+            Ok(is_taken_over) => is_taken_over || self.0.contains_key("mesoscloud"),
+            Err(_) => false,
+        }
+    }
+
+    fn contents(&self, directory: &str) -> Vec<(&String, &Vec<u8>)> {
+        self.below(directory)
+            .map(|(path, node)| (path, &node.data))
+            .collect()
+    }
+}
+
+/// The recording as if its five deployments had been cancelled.
+fn recorded() -> (Nodes, Import) {
+    let recorded: Value = serde_json::from_str(RECORDED).unwrap();
+    let mut nodes = Nodes::default();
+    for (path, data) in recorded["nodes"].as_object().unwrap() {
+        nodes.set(path, &STANDARD.decode(data.as_str().unwrap()).unwrap());
+    }
+    let responses = Responses {
+        info: recorded["info"].clone(),
+        groups: recorded["groups"].clone(),
+        pods: None,
+        deployments: json!([]),
+    };
+    let mut import = Import::new(Original::read(&responses).unwrap(), Layout::Nested.stamp(&nodes));
+    for (app, version) in import.missing_versions() {
+        if let Some(shown) = recorded["versions"].get(format!("/v2/apps{app}/versions/{version}")) {
+            import.add_earlier(read_definition(shown, None).unwrap());
+        }
+    }
+    (nodes, import)
+}
+
+fn commit(nodes: &Nodes) -> Result<Plan, Stop> {
+    plan::commit(nodes, NOW)
+}
+
+fn revert(nodes: &Nodes) -> Result<Plan, Stop> {
+    plan::revert(nodes, DISCARD, NOW)
+}
+
+fn prepared() -> Nodes {
+    let (mut nodes, import) = recorded();
+    assert_eq!(
+        nodes.run(|nodes| plan::prepare(nodes, &import)).outcome,
+        Outcome::Prepared
+    );
+    nodes
+}
+
+fn taken_over() -> Nodes {
+    let mut nodes = prepared();
+    assert_eq!(nodes.run(commit).outcome, Outcome::TakenOver);
+    nodes
+}
+
+/// The nodes after each request of a command, and before the first.
+fn moments(mut nodes: Nodes, command: impl Fn(&Nodes) -> Result<Plan, Stop>) -> Vec<Nodes> {
+    let requests = command(&nodes)
+        .unwrap()
+        .writes
+        .into_iter()
+        .flat_map(|write| match write {
+            Write::Create(paths) => paths.into_iter().map(|path| Write::Create(vec![path])).collect(),
+            write => vec![write],
+        });
+    let mut moments = vec![nodes.clone()];
+    for request in requests {
+        assert!(nodes.apply(&request), "{request:?}");
+        moments.push(nodes.clone());
+    }
+    moments
+}
+
+#[test]
+fn tasks_are_imported_as_the_original_shows_them() {
+    let (state, unreadable) = own_state(&taken_over());
+    assert_eq!(
+        (state.apps.len(), state.groups.len(), unreadable.len()),
+        (13, 6, 0)
+    );
+    let recorded: Value = serde_json::from_str(RECORDED).unwrap();
+    let (mut groups, mut count) = (vec![&recorded["groups"]], 0);
+    while let Some(group) = groups.pop() {
+        groups.extend(group["groups"].as_array().unwrap());
+        let apps = group["apps"].as_array().unwrap().iter();
+        for shown in apps.flat_map(|app| app["tasks"].as_array().unwrap()) {
+            let task = state.tasks.get(shown["id"].as_str().unwrap());
+            assert_eq!(task.is_some(), shown["state"] == "TASK_RUNNING", "{shown}");
+            let Some(task) = task.filter(|task| task.killed_at.is_none()) else {
+                continue;
+            };
+            assert_eq!(json!(task.view()), *shown);
+            count += 1;
+        }
+    }
+    // The API does not tell that the original is killing one more.
+    assert_eq!((count, state.tasks.values().count()), (17, 18));
+    let place = &state.tasks_of("/shop/data/db")[0].attributes;
+    assert_eq!(
+        json!([place["rack"], place["size"], place["hostname"]]),
+        json!(["a", "1.5", "127.0.0.1"])
+    );
+    let checks: BTreeSet<String> = state
+        .tasks
+        .of("/rolling")
+        .map(|task| json!(task.checks[0].command).to_string())
+        .collect();
+    assert_eq!(checks.len(), 2);
+    assert!(state.failures.contains_key("/failing"));
+}
+
+#[test]
+fn wherever_a_command_is_killed_one_marathon_can_run_and_both_ways_are_open() {
+    let ((original, import), done) = (recorded(), taken_over());
+    let prepare = |nodes: &Nodes| plan::prepare(nodes, &import);
+    let half_committed = moments(prepared(), commit)
+        .into_iter()
+        .rfind(|nodes| !nodes.admits_own())
+        .unwrap();
+    let all = [
+        moments(original.clone(), prepare),
+        moments(prepared(), commit),
+        moments(half_committed.clone(), prepare),
+        moments(half_committed, revert),
+        moments(done.clone(), revert),
+    ];
+    for nodes in all.into_iter().flatten() {
+        if nodes.admits_own() {
+            assert_eq!(nodes.data(STORAGE_VERSION), Some(FENCE));
+            assert_eq!(nodes.contents("mesoscloud"), done.contents("mesoscloud"));
+        } else {
+            assert_eq!(nodes.contents("state"), original.contents("state"));
+        }
+        let mut forward = nodes.clone();
+        if forward.run(commit).outcome == Outcome::Changed {
+            assert_eq!(forward, nodes);
+            forward.run(prepare);
+            forward.run(commit);
+        }
+        assert!(forward.admits_own() && forward.data(STORAGE_VERSION) == Some(FENCE));
+        assert_eq!(forward.contents("mesoscloud"), done.contents("mesoscloud"));
+        let mut back = nodes;
+        assert_eq!(back.run(revert).outcome, Outcome::Reverted);
+        assert!(
+            !back.admits_own()
+                && back.contents(MARK_NODE).is_empty()
+                && back.contents("mesoscloud").is_empty()
+        );
+        assert_eq!(back.contents("state"), original.contents("state"));
+    }
+}
+
+#[test]
+fn a_command_does_not_switch_once_a_marathon_or_another_command_has_come_between() {
+    let disturbances: [fn(&mut Nodes); 3] = [
+        |nodes| nodes.set(CANDIDATE, b"a:1"),
+        |nodes| nodes.set("leader/member_0000000001", b"a:1"),
+        |nodes| nodes.set(MARK_NODE, &nodes.data(MARK_NODE).unwrap().to_vec()),
+    ];
+    for (start, plan) in [
+        (prepared(), commit(&prepared())),
+        (taken_over(), revert(&taken_over())),
+    ] {
+        let (writes, mut nodes) = (plan.unwrap().writes, start.clone());
+        for (index, write) in writes.iter().enumerate() {
+            for disturb in disturbances {
+                let mut disturbed = nodes.clone();
+                disturb(&mut disturbed);
+                assert!(!writes[index..].iter().all(|write| disturbed.apply(write)));
+                assert_eq!(disturbed.admits_own(), start.admits_own(), "before write {index}");
+            }
+            assert!(nodes.apply(write));
+            if nodes.admits_own() != start.admits_own() {
+                break;
+            }
+        }
+    }
+    // An original that has come and gone may have launched a task.
+    let mut nodes = prepared();
+    let writes = commit(&nodes).unwrap().writes;
+    nodes.set(CANDIDATE, b"a:1");
+    nodes.remove(CANDIDATE);
+    assert!(!writes.iter().all(|write| nodes.apply(write)) && !nodes.admits_own());
+}
+
+#[test]
+fn only_changes_of_definitions_prevent_the_commit() {
+    const FAILING: &str = "state/instance/1/failing.instance-8ff3d536-015b-11f2-a5ab-da8c1767507f";
+    let launched = String::from_utf8(prepared().data(FAILING).unwrap().to_vec()).unwrap();
+    let launched = launched
+        .replace("Failed", "Provisioned")
+        .replace("_app.1", "_app.2");
+    for (path, data, expected) in [
+        (FAILING, launched.as_bytes(), Outcome::TakenOver),
+        (FAILING, b"{}", Outcome::Blocked),
+        (CANDIDATE, b"a:1", Outcome::Blocked),
+        (ROOT, b"other", Outcome::Changed),
+        ("state/deployment/1/new", b"plan", Outcome::Changed),
+        ("state/framework-id/b/id", b"\x0a\x01f", Outcome::Changed),
+        ("takeover/import", b"damaged", Outcome::Changed),
+        (MARK_NODE, b"damaged", Outcome::Blocked),
+    ] {
+        let mut nodes = prepared();
+        nodes.set(path, data);
+        let before = nodes.clone();
+        assert_eq!(nodes.run(commit).outcome, expected, "{path}");
+        match own_state(&nodes).0.tasks_of("/failing").as_slice() {
+            [task] => assert!(task.id.ends_with("_app.2") && expected == Outcome::TakenOver),
+            _ => assert!(nodes == before && expected != Outcome::TakenOver, "{path}"),
+        }
+    }
+}
+
+#[test]
+fn the_api_must_agree_with_the_nodes() {
+    let (nodes, import) = recorded();
+    let now = "2026-12-26T19:00:00Z".parse().unwrap();
+    let report = plan::check(&import, &nodes, &nodes, now).unwrap();
+    assert_eq!(report.message, "13 apps with 18 tasks can be taken over");
+    let web = "state/instance/2/web.instance-759afd71-015b-11f2-a5ab-da8c1767507f";
+    for (path, what) in [
+        (web, "the tasks"),
+        (ROOT, "the apps"),
+        (STORAGE_VERSION, "the storage version"),
+    ] {
+        let mut other = nodes.clone();
+        other.remove(path);
+        let stop = format!("{:?}", plan::check(&import, &other, &other, now).unwrap_err());
+        assert!(stop.contains(what), "{stop}");
+        // A task that has just been launched may be of an app that keeps failing.
+        assert_eq!(plan::check(&import, &other, &other, NOW).is_ok(), path == web);
+    }
+    // The original's cache can lag behind ZooKeeper.
+    let (_, mut stale) = recorded();
+    stale.tree.groups.get_mut("/").unwrap().version = "2026-12-26T18:38:35.466Z".to_owned();
+    assert!(plan::check(&stale, &nodes, &nodes, NOW).is_err());
+}
+
+#[test]
+fn the_way_back_names_each_change_and_needs_a_confirmation() {
+    let (_, import) = recorded();
+    let app = |id: &str, field: &str, value: Value| {
+        let mut app = import.tree.apps["/web"].to_json();
+        (app["id"], app[field]) = (json!(id), value);
+        encode(&json!({"app": app, "is_halted": false}))
+    };
+    let group = json!({"id": "/chain", "group": {"dependencies": ["/web"], "version": ""}, "versions": []});
+    for (name, data, expected) in [
+        ("apps/_web", app("/web", "version", json!("restarted")), None),
+        (
+            "apps/_web",
+            app("/web", "instances", json!(9)),
+            Some(ChangeKind::Scaled),
+        ),
+        (
+            "apps/_web",
+            app("/web", "cmd", json!("other")),
+            Some(ChangeKind::Changed),
+        ),
+        ("apps/_web", b"damaged".to_vec(), Some(ChangeKind::Changed)),
+        ("apps/_web", Vec::new(), Some(ChangeKind::Deleted)),
+        (
+            "apps/_new",
+            app("/new", "instances", json!(0)),
+            Some(ChangeKind::Created),
+        ),
+        ("groups/_chain", encode(&group), Some(ChangeKind::Changed)),
+    ] {
+        let mut nodes = taken_over();
+        nodes.set(&format!("mesoscloud/{name}"), &data);
+        let report = nodes.run(|nodes| plan::revert(nodes, Revert::default(), NOW));
+        let kinds: Vec<ChangeKind> = report.changes.iter().map(|change| change.kind).collect();
+        assert_eq!(
+            (kinds.as_slice(), report.restarts.len()),
+            (expected.as_slice(), 0),
+            "{name}"
+        );
+        assert_eq!(nodes.admits_own(), expected.is_some(), "{name}");
+    }
+}
+
+#[test]
+fn nothing_is_deleted_without_a_way_back() {
+    let changes: [fn(&mut Nodes); 4] = [
+        |nodes| nodes.remove(STORAGE_VERSION),
+        |nodes| nodes.remove(ROOT),
+        |nodes| nodes.set(MARK_NODE, b""),
+        |nodes| nodes.set("mesoscloud/framework", &encode(&"another")),
+    ];
+    for change in changes {
+        let mut nodes = taken_over();
+        change(&mut nodes);
+        let before = nodes.clone();
+        assert!(nodes.run(revert).needs_user());
+        assert!(nodes == before && nodes.admits_own());
+    }
+    // Nor does a takeover replace apps that are not from an import.
+    let (mut nodes, import) = recorded();
+    nodes.set("mesoscloud/apps/_own", b"app");
+    assert!(nodes.run(|nodes| plan::prepare(nodes, &import)).needs_user());
+}
+
+#[test]
+fn records_are_stale_once_the_fence_is_gone() {
+    let mut nodes = taken_over();
+    nodes.set(STORAGE_VERSION, b"written by the original");
+    assert!(!nodes.admits_own() && nodes.run(commit).needs_user());
+    assert_eq!(nodes.run(revert).outcome, Outcome::Reverted);
+    assert_eq!(nodes.data(STORAGE_VERSION).unwrap(), b"written by the original");
+}

@@ -1,0 +1,341 @@
+//! The takeover, from the stand-in for the original (`e2e/original`) and its real tasks.
+
+use std::collections::BTreeMap;
+
+use mesoscloud_marathon_api::takeover::{ChangeKind, Outcome, Report};
+use mesoscloud_support::marathon::{Marathon, Site};
+use mesoscloud_support::mesos::Mesos;
+use mesoscloud_support::{eventually, http, seconds};
+use serde_json::{Value, json};
+use tempfile::{NamedTempFile, TempDir};
+use tokio::task::spawn_blocking;
+
+const NEW: &str = "1.11.24";
+const OLD: &str = "1.1.1";
+
+/// Runs a command to its end.
+async fn takeover(site: &Site, line: &str, settings: &[(&str, &str)]) -> Report {
+    let file = NamedTempFile::new().unwrap();
+    let mut arguments: Vec<&str> = line.split_whitespace().collect();
+    arguments.extend(["--report", file.path().to_str().unwrap()]);
+    let mut program = site.start_takeover(&arguments, settings);
+    let (code, log) = spawn_blocking(move || (program.wait(), program.log()))
+        .await
+        .unwrap();
+    let report: Report = serde_json::from_slice(&std::fs::read(file).unwrap()).expect(&log);
+    assert_eq!(code == Some(0), report.outcome.is_success(), "{log}");
+    assert!(log.contains(&report.to_string()), "{log}");
+    report
+}
+
+async fn expect(site: &Site, line: &str, outcome: Outcome) -> Report {
+    let report = takeover(site, line, &[]).await;
+    assert_eq!(report.outcome, outcome, "{line}: {report}");
+    report
+}
+
+async fn ready(marathon: Marathon) -> Marathon {
+    marathon.framework_id().await;
+    marathon
+}
+
+/// Returns the exit code.
+async fn ended(mut marathon: Marathon) -> (Option<i32>, String) {
+    spawn_blocking(move || (marathon.program.wait(), marathon.program.log()))
+        .await
+        .unwrap()
+}
+
+async fn stop(marathon: Marathon) {
+    marathon.program.send_signal("TERM");
+    ended(marathon).await;
+}
+
+async fn get(marathon: &Marathon, path: &str) -> Value {
+    http::get(marathon.port, path).await.unwrap().json()
+}
+
+async fn send(marathon: &Marathon, method: &str, path: &str, body: Value) {
+    let headers = [("content-type", "application/json")];
+    let response = http::send(method, marathon.port, path, &headers, &body.to_string())
+        .await
+        .unwrap();
+    assert!(response.status < 300, "{method} {path}: {}", response.body);
+}
+
+async fn cancel_deployment(marathon: &Marathon) {
+    if let Some(id) = get(marathon, "/v2/deployments").await[0]["id"].as_str() {
+        send(
+            marathon,
+            "DELETE",
+            &format!("/v2/deployments/{id}?force=true"),
+            json!({}),
+        )
+        .await;
+    }
+}
+
+/// Where each task writes the id of its process.
+struct Processes(TempDir);
+
+impl Processes {
+    fn new() -> Self {
+        Self(TempDir::new().unwrap())
+    }
+
+    fn app(&self, id: &str, instances: u32) -> Value {
+        let cmd = format!(
+            "echo $$ > {}/$MESOS_TASK_ID; exec sleep 1000",
+            self.0.path().display()
+        );
+        json!({"id": id, "cmd": cmd, "cpus": 0.1, "mem": 32, "instances": instances})
+    }
+
+    /// Waits until exactly so many live, and returns them by the ids of their tasks.
+    async fn living(&self, count: usize) -> BTreeMap<String, String> {
+        eventually(&format!("{count} processes live"), seconds(60), async || {
+            let files = std::fs::read_dir(self.0.path()).unwrap().map(Result::unwrap);
+            let all = files.map(|file| {
+                (
+                    file.file_name().into_string().unwrap(),
+                    std::fs::read_to_string(file.path()).unwrap(),
+                )
+            });
+            let lives = |process: &str| {
+                std::fs::read(format!("/proc/{}/cmdline", process.trim()))
+                    .is_ok_and(|it| it.starts_with(b"sleep"))
+            };
+            Some(
+                all.filter(|(_, process)| lives(process))
+                    .collect::<BTreeMap<_, _>>(),
+            )
+            .filter(|living| living.len() == count)
+        })
+        .await
+    }
+}
+
+/// What a load balancer needs to know of an app's tasks.
+async fn servers(marathon: &Marathon, app: &str) -> Vec<Value> {
+    let app = get(marathon, &format!("/v2/apps{app}")).await;
+    let tasks = app["app"]["tasks"].as_array().unwrap().iter();
+    let server = |task: &Value| {
+        json!([
+            task["id"],
+            task["host"],
+            task["ports"],
+            task["version"],
+            task["healthCheckResults"][0]["alive"]
+        ])
+    };
+    tasks.map(server).collect()
+}
+
+async fn every_task_keeps_its_process(version: &str) {
+    let (mesos, processes) = (Mesos::shared().await, Processes::new());
+    let site = mesos.site().await;
+    let original = ready(site.start_original(version, &[])).await;
+    let standby = ready(site.start_original(version, &[])).await;
+    let mut web = processes.app("/shop/web", 2);
+    web["healthChecks"] = json!([{"protocol": "COMMAND", "command": {"value": "true"}}]);
+    tokio::join!(standby.start_app(&web), async {
+        original.start_app(&processes.app("/halted", 1)).await
+    });
+    // A cancelled upgrade leaves a task of the version before, and an app that fails keeps launching.
+    send(&original, "PUT", "/v2/apps/halted", json!({"mem": 1e9})).await;
+    let report = expect(&site, "check", Outcome::Blocked).await;
+    assert_eq!(
+        (report.obstacles[0].app.as_deref(), report.needs_user()),
+        (Some("/halted"), false)
+    );
+    cancel_deployment(&original).await;
+    send(
+        &original,
+        "POST",
+        "/v2/apps",
+        json!({"id": "/failing", "cmd": "exit 3", "cpus": 0.1}),
+    )
+    .await;
+    cancel_deployment(&original).await;
+    let (before, framework) = (processes.living(3).await, original.framework_id().await);
+    let served = servers(&original, "/shop/web").await;
+
+    let mut command = site.start_takeover(&[], &[]);
+    eventually("it says when to stop the originals", seconds(30), async || {
+        command.log().contains("stop every original").then_some(())
+    })
+    .await;
+    let (code, log) = ended(site.start()).await;
+    assert!(
+        code == Some(1) && log.contains("takeover that is not complete") && !log.contains("standing"),
+        "{log}"
+    );
+    stop(standby).await;
+    stop(original).await;
+    let (code, log) = spawn_blocking(move || (command.wait(), command.log()))
+        .await
+        .unwrap();
+    assert_eq!(code, Some(0), "{log}");
+    expect(&site, "commit", Outcome::TakenOver).await;
+
+    let own = site.start();
+    own.wait_until_ready().await;
+    assert_eq!(servers(&own, "/shop/web").await, served);
+    assert_eq!(own.framework_id().await, framework);
+    // That Mesos' news of an imported task arrives shows that its id is recognised.
+    let (id, process) = before.iter().find(|(id, _)| id.starts_with("shop_web.")).unwrap();
+    assert_eq!(processes.living(3).await, before);
+    assert!(
+        std::process::Command::new("kill")
+            .arg(process.trim())
+            .status()
+            .unwrap()
+            .success()
+    );
+    let replaced = async || Some(own.wait_for_tasks("/shop/web").await).filter(|ids| !ids.contains(id));
+    eventually("the task is replaced", seconds(60), replaced).await;
+    let after = processes.living(3).await;
+    assert!(
+        before
+            .iter()
+            .all(|(other, process)| other == id || after.get(other) == Some(process)),
+        "{after:?}"
+    );
+}
+
+#[tokio::test]
+async fn every_task_of_1_11_keeps_its_process() {
+    every_task_keeps_its_process(NEW).await;
+}
+
+#[tokio::test]
+async fn every_task_of_1_1_keeps_its_process() {
+    every_task_keeps_its_process(OLD).await;
+}
+
+#[tokio::test]
+async fn a_change_after_prepare_fences_nothing_but_a_new_task_is_kept() {
+    let (mesos, processes) = (Mesos::shared().await, Processes::new());
+    let site = mesos.site().await;
+    let original = ready(site.start_original(OLD, &[])).await;
+    original.start_app(&processes.app("/web", 1)).await;
+    expect(&site, "prepare", Outcome::Prepared).await;
+    let report = expect(&site, "commit --wait 0", Outcome::Blocked).await;
+    assert!(
+        report.obstacles[0].reason.contains(&original.address()),
+        "{report}"
+    );
+    send(&original, "PUT", "/v2/apps/web", json!({"instances": 2})).await;
+    original.wait_for_tasks("/web").await;
+    stop(original).await;
+    expect(&site, "commit", Outcome::Changed).await;
+
+    let original = ready(site.start_original(OLD, &[])).await;
+    expect(&site, "prepare", Outcome::Prepared).await;
+    let (id, process) = processes.living(2).await.pop_first().unwrap();
+    assert!(
+        std::process::Command::new("kill")
+            .arg(process.trim())
+            .status()
+            .unwrap()
+            .success()
+    );
+    let replaced = async || Some(original.wait_for_tasks("/web").await).filter(|ids| !ids.contains(&id));
+    let tasks = eventually("the task is replaced", seconds(60), replaced).await;
+    stop(original).await;
+    expect(&site, "commit", Outcome::TakenOver).await;
+    assert_eq!(ready(site.start()).await.wait_for_tasks("/web").await, tasks);
+}
+
+#[tokio::test]
+async fn the_way_back_says_what_it_undoes_and_a_second_takeover_works() {
+    let (mesos, processes) = (Mesos::shared().await, Processes::new());
+    let site = mesos.site().await;
+    let original = ready(site.start_original(NEW, &[])).await;
+    original.start_app(&processes.app("/web", 1)).await;
+    let before = processes.living(1).await;
+    expect(&site, "prepare", Outcome::Prepared).await;
+    stop(original).await;
+    expect(&site, "commit", Outcome::TakenOver).await;
+    assert_eq!(ended(site.start_original(NEW, &[])).await.0, Some(104));
+
+    let own = ready(site.start()).await;
+    let report = expect(&site, "revert --dry-run", Outcome::Ready).await;
+    assert!(
+        report.changes.is_empty() && report.restarts.is_empty(),
+        "{report}"
+    );
+    let started = own.start_app(&processes.app("/new", 1)).await;
+    let report = expect(&site, "revert --dry-run", Outcome::Unconfirmed).await;
+    assert_eq!(
+        (report.changes[0].id.as_str(), report.changes[0].kind),
+        ("/new", ChangeKind::Created)
+    );
+    assert_eq!(report.restarts, started);
+    expect(&site, "revert --discard-changes --wait 0", Outcome::Blocked).await;
+    processes.living(2).await;
+    stop(own).await;
+    expect(&site, "revert", Outcome::Unconfirmed).await;
+    expect(&site, "revert --discard-changes", Outcome::Reverted).await;
+    expect(&site, "revert", Outcome::Reverted).await;
+    let (code, log) = ended(site.start()).await;
+    assert!(
+        code == Some(1) && log.contains("has apps of the original"),
+        "{log}"
+    );
+
+    let original = ready(site.start_original(NEW, &[])).await;
+    assert_eq!(processes.living(1).await, before);
+    expect(&site, "prepare", Outcome::Prepared).await;
+    stop(original).await;
+    expect(&site, "", Outcome::TakenOver).await;
+    let own = ready(site.start()).await;
+    assert_eq!(get(&own, "/v2/apps").await["apps"].as_array().unwrap().len(), 1);
+    assert!(own.wait_for_tasks("/web").await.iter().eq(before.keys()));
+    assert_eq!(processes.living(1).await, before);
+}
+
+#[tokio::test]
+async fn obstacles_are_named_and_nothing_is_written() {
+    let mesos = Mesos::shared().await;
+    let site = mesos.site().await;
+    assert!(!expect(&site, "check", Outcome::Blocked).await.needs_user());
+    let principal = ("MARATHON_MESOS_AUTHENTICATION_PRINCIPAL", "marathon");
+    let original = ready(site.start_original(NEW, &[principal])).await;
+    send(
+        &original,
+        "POST",
+        "/v2/apps",
+        json!({"id": "/gpu", "gpus": 1, "instances": 0}),
+    )
+    .await;
+    let report = expect(&site, "prepare", Outcome::Blocked).await.to_string();
+    assert!(
+        report.contains("/gpu: its field gpus") && report.contains("the principal \"marathon\""),
+        "{report}"
+    );
+    send(&original, "DELETE", "/v2/apps/gpu", json!({})).await;
+    stop(original).await;
+
+    let login = ("MARATHON_HTTP_CREDENTIALS", "a:b");
+    let original = site.start_original(NEW, &[principal, login]);
+    original.wait_until_ready().await;
+    for (settings, expected) in [
+        (&[principal][..], "--http_credentials"),
+        (
+            &[principal, login, ("MARATHON_PLUGIN_DIR", "/p")],
+            "there are no plug-ins",
+        ),
+        (&[principal, login], "0 apps with 0 tasks can be taken over"),
+    ] {
+        let report = takeover(&site, "check", settings).await;
+        assert!(report.to_string().contains(expected), "{report}");
+    }
+    let mut nodes = site
+        .client
+        .list_children(site.path("").trim_end_matches('/'))
+        .await
+        .unwrap();
+    nodes.sort();
+    assert_eq!(nodes, ["leader-curator", "state"]);
+}
