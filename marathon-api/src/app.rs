@@ -7,11 +7,14 @@ use serde_json::{Value, json};
 
 use crate::constraint::Constraint;
 use crate::definition::{
-    Container, ContainerKind, Docker, Fetch, HealthCheck, KillSelection, Labels, Network, NetworkMode,
-    PortDefinition, PortProtocol, ReadinessCheck, ResourceLimits, UnreachableStrategy, UpgradeStrategy,
-    VersionInfo,
+    Container, ContainerKind, Docker, EnvValue, Fetch, HealthCheck, KillSelection, Labels, Network,
+    NetworkMode, PersistentVolume, PortDefinition, PortProtocol, ReadinessCheck, Residency, ResourceLimits,
+    Secret, UnreachableStrategy, UpgradeStrategy, VersionInfo, Volume,
 };
 use crate::shared::Shared;
+
+/// The role of resources that are not reserved, and of the apps of a Marathon without a role.
+pub const ANY_ROLE: &str = "*";
 
 /// An app, as the API shows it and as it is stored.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -19,7 +22,7 @@ use crate::shared::Shared;
 pub struct App {
     /// The absolute id, such as `/shop/web`.
     pub id: String,
-    /// The roles whose resources the tasks can use.
+    /// Whether the tasks can use resources that are reserved for their role, unreserved ones (`*`), or both, which is the default.
     #[serde(skip_serializing_if = "is_default")]
     pub accepted_resource_roles: Option<Vec<String>>,
     /// The program and its arguments, as an alternative to `cmd`.
@@ -47,7 +50,7 @@ pub struct App {
     pub disk: f64,
     /// The environment variables.
     #[serde(skip_serializing_if = "is_default")]
-    pub env: BTreeMap<String, String>,
+    pub env: BTreeMap<String, EnvValue>,
     /// Empty or `//cmd`, which both mean the command executor of Mesos.
     pub executor: String,
     /// The files that Mesos puts into the sandbox.
@@ -78,11 +81,17 @@ pub struct App {
     pub readiness_checks: Vec<ReadinessCheck>,
     /// Whether the port definitions name host ports, and not only service ports.
     pub require_ports: bool,
+    /// Present if the app has persistent volumes.
+    #[serde(skip_serializing_if = "is_default")]
+    pub residency: Option<Residency>,
     /// How far a task can exceed `cpus` and `mem`.
     #[serde(skip_serializing_if = "is_default")]
     pub resource_limits: Option<ResourceLimits>,
-    /// Always `*`.
+    /// The role to which Mesos allocates the resources of the tasks.
     pub role: String,
+    /// The secrets that variables and volumes can refer to, by their names.
+    #[serde(skip_serializing_if = "is_default")]
+    pub secrets: BTreeMap<String, Secret>,
     /// The time between SIGTERM and SIGKILL.
     #[serde(skip_serializing_if = "is_default")]
     pub task_kill_grace_period_seconds: Option<u64>,
@@ -135,8 +144,10 @@ impl Default for App {
             port_definitions: None,
             readiness_checks: Vec::new(),
             require_ports: false,
+            residency: None,
             resource_limits: None,
-            role: "*".to_owned(),
+            role: ANY_ROLE.to_owned(),
+            secrets: BTreeMap::new(),
             task_kill_grace_period_seconds: None,
             tty: None,
             unreachable_strategy: UnreachableStrategy::default(),
@@ -189,6 +200,43 @@ impl App {
     /// The containerizer that the definition names.
     pub fn container_kind(&self) -> Option<ContainerKind> {
         self.container.as_ref().map(|container| container.kind)
+    }
+
+    /// The volumes of all kinds.
+    pub fn volumes(&self) -> &[Volume] {
+        self.container
+            .as_ref()
+            .map_or(&[], |container| &container.volumes)
+    }
+
+    /// The persistent volumes, each with its path in the sandbox.
+    pub fn persistent_volumes(&self) -> impl Iterator<Item = (&str, &PersistentVolume)> {
+        let volumes = self.volumes().iter();
+        volumes.filter_map(|volume| Some((volume.container_path.as_str(), volume.persistent.as_ref()?)))
+    }
+
+    /// Whether its instances have persistent volumes, and so stay on their agents.
+    pub fn is_resident(&self) -> bool {
+        self.persistent_volumes().next().is_some()
+    }
+
+    /// The variables whose values are secrets, each with the name of its secret.
+    pub fn secret_variables(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.env.iter().filter_map(|(name, value)| match value {
+            EnvValue::Text(_) => None,
+            EnvValue::Secret { secret } => Some((name.as_str(), secret.as_str())),
+        })
+    }
+
+    /// The paths of the files that contain secrets, each with the name of its secret.
+    pub fn secret_files(&self) -> impl Iterator<Item = (&str, &str)> {
+        let volumes = self.volumes().iter();
+        volumes.filter_map(|volume| Some((volume.container_path.as_str(), volume.secret.as_deref()?)))
+    }
+
+    /// The name of the secret with which its image is pulled.
+    pub fn pull_secret(&self) -> Option<&str> {
+        Some(&self.docker()?.pull_config.as_ref()?.secret)
     }
 
     /// The port mappings or port definitions, in their order.

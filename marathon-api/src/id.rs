@@ -78,6 +78,12 @@ pub fn parent(id: &str) -> &str {
     }
 }
 
+/// The top-level group around an app, if it is in one.
+pub fn top_level_group(id: &str) -> Option<&str> {
+    let (name, _) = id.strip_prefix('/')?.split_once('/')?;
+    Some(&id[..=name.len()])
+}
+
 /// Whether `id` is inside the group `group`, at any depth.
 pub fn is_below(id: &str, group: &str) -> bool {
     let rest = id.strip_prefix(group.trim_end_matches('/'));

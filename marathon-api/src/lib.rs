@@ -7,6 +7,8 @@
 //! 2. [`app::App::read`] or [`app::App::replace`] converts older forms, and fills in defaults.
 //! 3. [`validate::check_app`] applies the rules, except for those that the stored app breaks already.
 //!
+//! A Marathon then applies its [`validate::Policy`]: the default and the rules that depend on its settings.
+//!
 //! The serde form of an app is both what the API shows and what is stored. Deserializing applies no rules, so that an app stays readable
 //! when they become stricter. For the same reason, a new rule belongs in [`validate`] and not in the schema.
 

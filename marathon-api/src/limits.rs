@@ -18,6 +18,12 @@ pub const MAX_PORTS: usize = 1000;
 pub const MAX_HEALTH_CHECKS: usize = 32;
 /// The constraints of an app.
 pub const MAX_CONSTRAINTS: usize = 64;
+/// The persistent volumes of an app.
+pub const MAX_PERSISTENT_VOLUMES: usize = 32;
+/// The secrets that an app declares.
+pub const MAX_SECRETS: usize = 256;
+/// The source of a secret. It is the longest key of a Secret in Kubernetes.
+pub const MAX_SECRET_SOURCE_BYTES: usize = 253;
 /// The smallest amount of a resource other than 0. Mesos rounds to three decimal places, and rejects an amount that becomes 0.
 pub const MIN_AMOUNT: f64 = 0.001;
 /// A label selector.

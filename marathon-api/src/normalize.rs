@@ -7,7 +7,7 @@ use std::hash::Hash;
 use crate::app::App;
 use crate::definition::{
     CheckProtocol, Container, ContainerKind, HealthCheck, Limit, Network, NetworkMode, PortDefinition,
-    PortMapping,
+    PortMapping, Residency,
 };
 use crate::id;
 
@@ -26,6 +26,14 @@ pub fn normalize(app: &mut App) {
     {
         docker.privileged &= container.kind == ContainerKind::Docker;
     }
+    for volume in app
+        .container
+        .iter_mut()
+        .flat_map(|container| &mut container.volumes)
+    {
+        volume.mode = volume.mode.filter(|_| volume.secret.is_none());
+    }
+    app.residency = app.is_resident().then(Residency::default);
     // These are sets in the original.
     deduplicate(&mut app.constraints);
     deduplicate(&mut app.dependencies);

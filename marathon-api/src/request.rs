@@ -44,6 +44,9 @@ fn read(
         !fields["portDefinitions"][0].is_null(),
     );
     legacy::replace(&mut fields)?;
+    if !base.is_some_and(App::is_resident) {
+        add_resident_defaults(&mut fields);
+    }
 
     let mut app: App = serde_json::from_value(merge(base, fields))
         .map_err(|error| ValidationError::invalid_json("/", &excerpt(error)))?;
@@ -64,6 +67,25 @@ fn read(
         ValidationError::unless_valid(&misplaced)?;
     }
     Ok(app)
+}
+
+/// An instance with persistent volumes cannot run twice, and cannot move to another agent, so its app has other defaults.
+fn add_resident_defaults(fields: &mut Value) {
+    let mut volumes = fields["container"]["volumes"].as_array().into_iter().flatten();
+    if !volumes.any(|volume| volume["persistent"].is_object()) {
+        return;
+    }
+    let default = |field: &mut Value, value: Value| {
+        if field.is_null() {
+            *field = value;
+        }
+    };
+    default(
+        &mut fields["upgradeStrategy"]["minimumHealthCapacity"],
+        json!(0.5),
+    );
+    default(&mut fields["upgradeStrategy"]["maximumOverCapacity"], json!(0.0));
+    default(&mut fields["unreachableStrategy"], json!("disabled"));
 }
 
 fn network_of(app: &App) -> (&[Network], Option<ContainerKind>) {

@@ -6,25 +6,20 @@ use crate::error::{ValidationError, Violation};
 use crate::limits::MAX_VIOLATIONS;
 
 /// The fields of apps and groups that are not supported, with the names of their features. Empty values do no harm.
-const FIELDS: [(&str, &str); 11] = [
-    ("/secrets", "secrets are"),
+const FIELDS: [(&str, &str); 7] = [
     ("/gpus", "GPUs are"),
     ("/pods", "pods are"),
-    ("/enforceRole", "roles are"),
-    ("/residency", "persistent volumes are"),
     ("/check", "checks other than health and readiness checks are"),
     ("/executorResources", "custom executors are"),
     ("/container/appc", "AppC images are"),
     ("/container/linuxInfo", "seccomp and IPC settings are"),
     ("/container/docker/credential", "registry credentials are"),
-    ("/container/docker/pullConfig", "secrets are"),
 ];
 
-/// The fields that make a volume one of a kind that is not supported.
-const VOLUMES: [(&str, &str); 3] = [
-    ("persistent", "persistent volumes are"),
-    ("external", "external volumes are"),
-    ("secret", "secrets are"),
+/// The same for the fields of a volume.
+const VOLUME_FIELDS: [(&str, &str); 2] = [
+    ("/external", "external volumes are"),
+    ("/persistent/profileName", "disk profiles are"),
 ];
 
 /// Rejects the unsupported features of an app, or of a group without what is in it. The JSON can have any shape.
@@ -45,35 +40,20 @@ pub fn check_support(definition: &Value) -> Result<(), ValidationError> {
             reject(path, feature);
         }
     }
-    let mut variables = definition["env"].as_object().into_iter().flatten();
-    if variables.any(|(_, value)| !value["secret"].is_null()) {
-        reject("/env", "secrets are");
-    }
     let volumes = definition["container"]["volumes"].as_array();
     for (index, volume) in volumes.into_iter().flatten().enumerate() {
-        for (field, feature) in VOLUMES {
-            if !volume[field].is_null() {
-                reject(&format!("/container/volumes({index})/{field}"), feature);
+        for (path, feature) in VOLUME_FIELDS {
+            if volume.pointer(path).is_some_and(|value| !value.is_null()) {
+                reject(&format!("/container/volumes({index}){path}"), feature);
             }
         }
     }
     if is_other_than(&definition["executor"], "//cmd") {
         reject("/executor", "custom executors are");
     }
-    if is_other_than(&definition["role"], "*") {
-        reject("/role", "roles other than * are");
-    }
     let networks = definition["networks"].as_array();
     if networks.is_some_and(|networks| networks.len() > 1) {
         reject("/networks", "several networks are");
-    }
-    let mut roles = definition["acceptedResourceRoles"]
-        .as_array()
-        .into_iter()
-        .flatten();
-    if roles.any(|role| role.as_str().is_some_and(|role| role != "*")) {
-        let error = "acceptedResourceRoles can only contain *";
-        found.push(Violation::new("/acceptedResourceRoles", error));
     }
     ValidationError::unless_valid(&found)
 }

@@ -8,9 +8,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::TypedValueParser;
-use clap::{CommandFactory as _, Parser};
+use clap::{ArgAction, CommandFactory as _, Parser};
+use mesoscloud_marathon_api::app::ANY_ROLE;
+use mesoscloud_marathon_api::validate::Policy;
 
 const TASK_KILLING: &str = "task_killing";
+const SECRETS: &str = "secrets";
 const PREFIX: &str = "MARATHON_";
 /// Mesos counts nanoseconds in 63 bits, and refuses a framework with a longer timeout.
 const MAX_FAILOVER_SECONDS: f64 = 9_223_372_036.0;
@@ -28,7 +31,6 @@ const REFUSED: &[(&str, &str)] = &[
         "standbys reach the leader by HTTP; limit who can reach that port",
     ),
     ("env_vars_prefix", "tasks get their variables without a prefix"),
-    ("mesos_role", "apps use the resources that are for everybody"),
     ("plugin_conf", "there are no plug-ins"),
     ("plugin_dir", "there are no plug-ins"),
     (
@@ -122,6 +124,15 @@ pub struct Settings {
     /// The user as which tasks run [default: the one that runs Marathon; root if it has no name]
     #[arg(long, default_value_t = own_user(), hide_default_value = true)]
     pub mesos_user: String,
+    /// The role of apps that name none. Persistent volumes need another one than *, which needs Mesos 1.3 or newer
+    #[arg(long, default_value = ANY_ROLE, value_parser = role)]
+    pub mesos_role: String,
+    /// The directory with a file for each secret that apps can use
+    #[arg(long)]
+    pub secrets_directory: Option<PathBuf>,
+    /// Whether agents lose their disks when they are replaced. Then new apps cannot have persistent volumes
+    #[arg(long, num_args = 0..=1, default_value_t = false, default_missing_value = "true", action = ArgAction::Set)]
+    ephemeral_agents: bool,
     /// The name with which Marathon logs in to the masters
     #[arg(long = "mesos_authentication_principal")]
     pub mesos_principal: Option<String>,
@@ -143,7 +154,8 @@ pub struct Settings {
     /// Marathon asks for offers of all agents at most once in this time, in milliseconds
     #[arg(long = "min_revive_offers_interval", default_value = "1000", value_parser = millis(0..=u64::MAX))]
     pub revive_interval: Duration,
-    /// With task_killing, each kill is published as the status TASK_KILLING. The original's other features have no effect
+    /// With task_killing, each kill is published as the status TASK_KILLING. With secrets, apps can name secrets even without
+    /// --secrets_directory, and wait for them. The original's other features have no effect
     #[arg(long, num_args = 0..=1, default_value = "", default_missing_value = "", hide_default_value = true)]
     enable_features: String,
 }
@@ -158,6 +170,17 @@ fn failover_seconds(text: &str) -> Result<f64, String> {
     seconds
         .filter(|seconds| (0.0..=MAX_FAILOVER_SECONDS).contains(seconds))
         .ok_or_else(|| format!("it must be a number from 0 to {MAX_FAILOVER_SECONDS}"))
+}
+
+/// A master would refuse the framework with any other role (`roles.cpp`).
+fn role(text: &str) -> Result<String, &'static str> {
+    let is_name = |name: &str| {
+        !matches!(name, "" | "." | ".." | ANY_ROLE)
+            && !name.starts_with('-')
+            && !name.contains(|it: char| it.is_whitespace() || it.is_control() || it == '\\')
+    };
+    let is_valid = text == ANY_ROLE || text.split('/').all(is_name);
+    is_valid.then(|| text.to_owned()).ok_or("it is no name of a role")
 }
 
 /// An address without the password that it may contain, for people to see.
@@ -259,7 +282,10 @@ impl Settings {
             let wrong = text.split("\n\n").next().unwrap_or_default();
             wrong.trim_start_matches("error: ").to_owned()
         })?;
-        for name in settings.features().filter(|name| *name != TASK_KILLING) {
+        for name in settings
+            .features()
+            .filter(|name| ![TASK_KILLING, SECRETS].contains(name))
+        {
             tracing::warn!("the feature {name} has no effect in this Marathon");
         }
         let login = settings.http_credentials.as_ref();
@@ -294,6 +320,28 @@ impl Settings {
         self.features().any(|name| name == TASK_KILLING)
     }
 
+    fn has_secrets(&self) -> bool {
+        self.secrets_directory.is_some() || self.features().any(|name| name == SECRETS)
+    }
+
+    /// The features that are enabled, and have an effect.
+    pub fn effective_features(&self) -> Vec<&'static str> {
+        let features = [
+            self.has_secrets().then_some(SECRETS),
+            self.has_task_killing().then_some(TASK_KILLING),
+        ];
+        features.into_iter().flatten().collect()
+    }
+
+    /// What apps are allowed.
+    pub fn policy(&self) -> Policy {
+        Policy {
+            default_role: self.mesos_role.clone(),
+            has_secrets: self.has_secrets(),
+            has_ephemeral_agents: self.ephemeral_agents,
+        }
+    }
+
     /// Where people find the web page.
     pub fn webui_url(&self) -> String {
         let own = || format!("http://{}", self.host_port());
@@ -326,84 +374,4 @@ fn own_user() -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(name: &str, value: &str) -> Result<Settings, String> {
-        let variables = [("MARATHON_MASTER", "zk://zk1:2181/mesos"), (name, value)];
-        let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        Settings::read(variables.into_iter(), std::iter::empty())
-    }
-
-    #[test]
-    fn variables_of_others_are_ignored_and_wrong_ones_refused() {
-        for (name, value, refusal) in [
-            ("PATH", "/bin", ""),
-            ("MARATHON_APP_ID", "/web", ""),
-            ("MARATHON_HTTP_PORT", "8081", ""),
-            ("MARATHON_FRAMEWORK_NAME", "two words", ""),
-            // A Service named `marathon` or `marathon-http`.
-            ("MARATHON_PORT", "tcp://10.0.0.1:8080", ""),
-            ("MARATHON_PORT_8080_TCP_ADDR", "10.0.0.1", ""),
-            ("MARATHON_SERVICE_HOST", "10.0.0.1", ""),
-            ("MARATHON_SERVICE_PORT_HTTP", "8080", ""),
-            ("MARATHON_HTTP_PORT", "tcp://10.0.0.1:8080", ""),
-            // The original's.
-            ("MARATHON_ZK_MAX_VERSIONS", "50", ""),
-            ("MARATHON_DISABLE_METRICS", "", ""),
-            ("MARATHON_MESOS_ROLE", "web", "--mesos_role is not supported"),
-            ("MARATHON_SSL_KEYSTORE_PATH", "/a.jks", "PEM"),
-            // Nobody's.
-            ("MARATHON_HTPP_PORT", "8080", "MARATHON_HTPP_PORT"),
-            ("MARATHON_HTTP_PORT", "many", "'many' for '--http_port"),
-        ] {
-            let error = read(name, value).err();
-            assert_eq!(error.is_some(), !refusal.is_empty(), "{name}: {error:?}");
-            assert!(error.unwrap_or_default().contains(refusal), "{name}");
-        }
-    }
-
-    #[test]
-    fn numbers_are_accepted_up_to_the_ends_of_their_ranges() {
-        let (max, beyond) = ("18446744073709551615", "18446744073709551616");
-        for (name, accepted, refused) in [
-            (
-                "FAILOVER_TIMEOUT",
-                ["0", "9223372036"],
-                &["inf", "NaN", "-1", "9223372037", "1e400"][..],
-            ),
-            ("HTTP_PORT", ["1", "65535"], &["0", "65536"]),
-            ("HTTPS_PORT", ["1", "65535"], &["-1", "65536"]),
-            ("ZK_SESSION_TIMEOUT", ["0", "2147483647"], &["-1", "2147483648"]),
-            ("LEADER_PROXY_CONNECTION_TIMEOUT", ["1", max], &["0", beyond]),
-            ("LEADER_PROXY_READ_TIMEOUT", ["1", max], &["0", beyond]),
-            ("TASK_LAUNCH_TIMEOUT", ["1", max], &["0", "0.5", beyond]),
-            ("MIN_REVIVE_OFFERS_INTERVAL", ["0", max], &["-1", beyond]),
-        ] {
-            let variable = format!("{PREFIX}{name}");
-            for value in accepted {
-                assert_eq!(read(&variable, value).err(), None, "{name}={value}");
-            }
-            for value in refused {
-                let error = read(&variable, value).unwrap_err();
-                assert!(error.contains(&name.to_lowercase()), "{name}={value}: {error}");
-            }
-        }
-    }
-
-    #[test]
-    fn the_command_line_overrides_variables() {
-        let variables = [("MARATHON_MASTER", "a"), ("MARATHON_HTTP_PORT", "1")];
-        let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        for (line, expected) in [
-            ("--http_port 2", Ok(2)),
-            ("--http_port=2 --metrics", Ok(2)),
-            ("", Ok(1)),
-            ("--http_port 2 3", Err("'3' belongs to no flag".to_owned())),
-        ] {
-            let arguments = line.split_whitespace().map(str::to_owned);
-            let settings = Settings::read(variables.clone().into_iter(), arguments);
-            assert_eq!(settings.map(|settings| settings.http_port), expected, "{line}");
-        }
-    }
-}
+mod tests;

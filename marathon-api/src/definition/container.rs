@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::network::PortMapping;
+use super::secret::SecretRef;
+use super::volume::Volume;
 
 /// The container of each task.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -14,7 +16,7 @@ pub struct Container {
     /// The image. Only the Mesos containerizer can do without one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub docker: Option<Docker>,
-    /// The paths of the agent that are mounted.
+    /// Paths of the agent, persistent volumes and secrets.
     pub volumes: Vec<Volume>,
     /// The ports, unless the app is on the host's network.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -44,6 +46,9 @@ pub struct Docker {
     pub parameters: Vec<Parameter>,
     /// Whether the image is pulled even if the agent has it.
     pub force_pull_image: bool,
+    /// The secret with the `config.json` for the image's registry. Only the Mesos containerizer supports it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pull_config: Option<SecretRef>,
 }
 
 /// An option of `docker run`.
@@ -54,30 +59,6 @@ pub struct Parameter {
     pub key: String,
     /// Its argument.
     pub value: String,
-}
-
-/// A path of the agent that is mounted in a container.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct Volume {
-    /// The mount point.
-    pub container_path: String,
-    /// The path on the agent. Only apps that were stored by an earlier release can lack it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub host_path: Option<String>,
-    /// Whether the task can write to it.
-    pub mode: VolumeMode,
-}
-
-/// Whether a task can write to a volume.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum VolumeMode {
-    /// Read and write.
-    #[default]
-    Rw,
-    /// Read only.
-    Ro,
 }
 
 /// A file that Mesos puts into the sandbox before a task starts.

@@ -4,15 +4,19 @@ mod checks;
 mod container;
 mod network;
 mod resources;
+mod secret;
 mod strategy;
+mod volume;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::checks::{CheckProtocol, CommandValue, HealthCheck, IpProtocol, ReadinessCheck, Scheme};
-pub use self::container::{Container, ContainerKind, Docker, Fetch, Parameter, Volume, VolumeMode};
+pub use self::container::{Container, ContainerKind, Docker, Fetch, Parameter};
 pub use self::network::{Labels, Network, NetworkMode, PortDefinition, PortMapping, PortProtocol};
 pub use self::resources::{Limit, ResourceLimits};
+pub use self::secret::{EnvValue, Secret, SecretRef};
 pub use self::strategy::{Absence, KillSelection, UnreachableStrategy, UpgradeStrategy};
+pub use self::volume::{DiskKind, PersistentVolume, Residency, Volume, VolumeMode};
 
 /// When an app was last changed.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

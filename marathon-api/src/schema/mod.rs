@@ -96,7 +96,12 @@ struct PatternBudget<'a> {
 
 impl<'a> PatternBudget<'a> {
     fn charge(&mut self, app: &'a Value) -> Result<(), ValidationError> {
-        for words in app["constraints"].as_array().into_iter().flatten() {
+        let volumes = app["container"]["volumes"].as_array().into_iter().flatten();
+        let constrained = volumes.map(|volume| &volume["persistent"]).chain([app]);
+        for words in constrained
+            .filter_map(|it| it["constraints"].as_array())
+            .flatten()
+        {
             let operator = words[1].as_str().and_then(Operator::from_name);
             if let (Some(Operator::Like | Operator::Unlike), Some(source)) = (operator, words[2].as_str())
                 && self.seen.insert(source)

@@ -13,6 +13,9 @@ const PROTOCOL: Kind = Enum(&["tcp", "udp", "udp,tcp", "tcp,udp"]);
 const LABELS: Kind = Map(&String);
 const LIMIT: Kind = StringOr(&Enum(&["unlimited"]), &AMOUNT);
 
+const CONSTRAINTS: Kind = List(&List(&String));
+const SECRET_REF: Kind = Object(&["secret"], &[("secret", NonEmpty)]);
+
 const HEALTH_CHECK: Kind = Object(
     &[],
     &[
@@ -118,14 +121,27 @@ const DOCKER: Kind = Object(
         ("privileged", Bool),
         ("forcePullImage", Bool),
         ("parameters", List(&PARAMETER)),
+        ("pullConfig", SECRET_REF),
+    ],
+);
+
+const PERSISTENT_VOLUME: Kind = Object(
+    &["size"],
+    &[
+        ("type", Enum(&["root", "path", "mount"])),
+        ("size", INT32),
+        ("maxSize", INT32),
+        ("constraints", CONSTRAINTS),
     ],
 );
 
 const VOLUME: Kind = Object(
-    &["containerPath", "mode"],
+    &["containerPath"],
     &[
         ("containerPath", NonEmpty),
         ("hostPath", NonEmpty),
+        ("persistent", PERSISTENT_VOLUME),
+        ("secret", NonEmpty),
         ("mode", Enum(&["RO", "RW"])),
     ],
 );
@@ -174,8 +190,8 @@ pub(super) static APP: Kind = Object(
         ("cmd", NonEmpty),
         ("args", List(&String)),
         ("user", String),
-        // An object refers to a secret.
-        ("env", Map(&StringOr(&String, &Object(&["secret"], &[])))),
+        ("env", Map(&StringOr(&String, &SECRET_REF))),
+        ("secrets", Map(&Object(&["source"], &[("source", NonEmpty)]))),
         ("labels", LABELS),
         ("instances", INT32),
         ("cpus", AMOUNT),
@@ -184,7 +200,7 @@ pub(super) static APP: Kind = Object(
         ("gpus", INT32),
         ("resourceLimits", Object(&[], &[("cpus", LIMIT), ("mem", LIMIT)])),
         ("executor", String),
-        ("constraints", List(&List(&String))),
+        ("constraints", CONSTRAINTS),
         ("uris", List(&NonEmpty)),
         ("fetch", List(&FETCH)),
         ("ports", List(&PORT)),

@@ -29,17 +29,21 @@ pub(super) fn check(app: &App, report: &mut Report<'_>) {
             &network.name,
         );
     }
-    let volumes = app.container.iter().flat_map(|container| &container.volumes);
-    for (index, volume) in volumes.enumerate() {
-        let problem = volume
-            .host_path
-            .is_none()
-            .then(|| undefined("hostPath", &json!(volume)));
-        report.add(
-            problem,
-            format_args!("/container/volumes({index})/hostPath"),
-            volume,
-        );
+    for (index, volume) in app.volumes().iter().enumerate() {
+        for (field, is_missing) in [
+            (
+                "hostPath",
+                volume.host_path.is_none() && volume.persistent.is_none(),
+            ),
+            ("mode", volume.mode.is_none()),
+        ] {
+            let problem = (is_missing && volume.secret.is_none()).then(|| undefined(field, &json!(volume)));
+            report.add(
+                problem,
+                format_args!("/container/volumes({index})/{field}"),
+                volume,
+            );
+        }
     }
     for (index, file) in app.fetch.iter().enumerate() {
         for (field, path) in [("uri", Some(&file.uri)), ("destPath", file.dest_path.as_ref())] {

@@ -4,12 +4,17 @@ mod checks;
 mod format;
 mod general;
 mod network;
+mod policy;
 mod report;
+mod secrets;
+mod volumes;
 
 use std::cell::LazyCell;
 use std::collections::HashSet;
 
+pub use self::policy::Policy;
 use self::report::{Cause, Report};
+pub use self::volumes::check_resident_update;
 use crate::app::App;
 use crate::constraint::Constraint;
 use crate::error::{ValidationError, Violation};
@@ -44,21 +49,27 @@ fn instances_violation(app: &App, instances: i32, present: Option<&App>) -> Opti
 /// Stored constraints are skipped before they are checked, and not afterwards. Otherwise a small request for many apps could compile all of their
 /// regular expressions.
 fn constraint_violations(app: &App, present: Option<&App>) -> Vec<Violation> {
-    let stored: HashSet<_> = present.iter().flat_map(|present| &present.constraints).collect();
-    let new = app
-        .constraints
-        .iter()
-        .filter(|constraint| !stored.contains(constraint));
-    let errors = new.filter_map(Constraint::problem);
-    errors
-        .map(|error| Violation::new("/constraints", error))
+    let stored: HashSet<_> = present.into_iter().flat_map(constraints).collect();
+    let new = constraints(app).filter(|constraint| !stored.contains(constraint));
+    new.filter_map(|(path, constraint)| Some(Violation::new(path, constraint.problem()?)))
         .collect()
+}
+
+/// The constraints of an app and of its volumes, each with the path for its errors.
+fn constraints(app: &App) -> impl Iterator<Item = (&'static str, &Constraint)> {
+    let of_app = app.constraints.iter().map(|it| ("/constraints", it));
+    let of_volumes = app
+        .persistent_volumes()
+        .flat_map(|(_, volume)| &volume.constraints);
+    of_app.chain(of_volumes.map(|it| ("/container/volumes", it)))
 }
 
 fn check_meaning(app: &App, report: &mut Report<'_>) {
     general::check(app, report);
     network::check(app, report);
     checks::check(app, report);
+    volumes::check(app, report);
+    secrets::check(app, report);
 }
 
 fn new_violations(rules: Rules, app: &App, present: Option<&App>) -> Vec<Violation> {

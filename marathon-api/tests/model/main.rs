@@ -2,10 +2,12 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod policy;
 mod properties;
 mod rules;
 mod stored;
 mod takeover;
+mod volumes;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::error::ValidationError;

@@ -51,7 +51,7 @@ fn accepted_definitions_are_shown_in_their_normal_form() {
 }
 
 /// Each case is a list of the fields, and the beginning of the only error.
-fn assert_rejected(cases: &Value) {
+pub fn assert_rejected(cases: &Value) {
     for case in cases.as_array().unwrap() {
         let found = errors(put(None, &definition(&case[0])));
         let is_expected = |error: &String| error.starts_with(case[1].as_str().unwrap());
@@ -163,17 +163,13 @@ fn a_single_instance_app_cannot_be_scaled_up() {
 
 #[test]
 fn an_unsupported_feature_is_named_before_any_other_error() {
-    let volume = |field: &str| json!({"cpus": -1, "container": {"volumes": [{field: {}}]}});
     assert_rejected(&json!([
         [{"cpus": -1, "gpus": 1}, "/gpus: GPUs are not supported"],
-        [{"cpus": -1, "env": {"A": {"secret": "s"}}}, "/env: secrets are not supported"],
-        [{"cpus": -1, "role": "dev"}, "/role: roles other than * are not supported"],
-        [{"cpus": -1, "acceptedResourceRoles": ["dev"]}, "/acceptedResourceRoles: acceptedResourceRoles can only contain *"],
         [{"cpus": -1, "executor": "/custom"}, "/executor: custom executors are not supported"],
         [{"cpus": -1, "networks": [{}, {}]}, "/networks: several networks are not supported"],
-        [volume("secret"), "/container/volumes(0)/secret: secrets are not supported"],
-        [volume("persistent"), "/container/volumes(0)/persistent: persistent volumes are not supported"],
-        [volume("external"), "/container/volumes(0)/external: external volumes are not supported"],
+        [{"cpus": -1, "container": {"volumes": [{"persistent": {"profileName": "fast"}}]}},
+            "/container/volumes(0)/persistent/profileName: disk profiles are not supported"],
+        [{"cpus": -1, "container": {"volumes": [{"external": {}}]}}, "/container/volumes(0)/external: external volumes are not supported"],
     ]));
     for (schema, body, path) in [
         (

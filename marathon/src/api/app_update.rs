@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::error::{ValidationError, excerpt};
 use mesoscloud_marathon_api::time::Timestamp;
-use mesoscloud_marathon_api::validate::check_app;
+use mesoscloud_marathon_api::validate::Policy;
 use mesoscloud_marathon_api::{id, schema};
 use serde_json::Value;
 
@@ -105,8 +105,13 @@ impl Update {
         }
     }
 
-    /// Applies the update to the app that is `present`.
-    pub fn apply(&self, present: Option<&App>) -> Result<Outcome, ApiError> {
+    /// Applies the update to the app that is `present`. `is_role_enforced` is the setting of its top-level group.
+    pub fn apply(
+        &self,
+        present: Option<&App>,
+        policy: &Policy,
+        is_role_enforced: bool,
+    ) -> Result<Outcome, ApiError> {
         if present.is_some()
             && let Some(version) = self.body["version"].as_str()
         {
@@ -132,7 +137,8 @@ impl Update {
             (Mode::Merge, None) if self.is_listed => App::read(Some(&App::without_ports()), id, &self.body)?,
             (_, None) => App::read(None, id, &self.body)?,
         };
-        check_app(&app, present)?;
+        let has_role = !self.body["role"].is_null() || present.is_some() && self.mode != Mode::Replace;
+        let app = policy.admit(app, present, has_role, is_role_enforced)?;
         Ok(Outcome::Definition(Box::new(app)))
     }
 

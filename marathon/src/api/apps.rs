@@ -7,7 +7,6 @@ use axum::response::IntoResponse as _;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::id;
 use mesoscloud_marathon_api::selector::Selector;
-use mesoscloud_marathon_api::validate::check_app;
 use serde_json::json;
 
 use super::app_route::{self, Resource, wildcard};
@@ -107,8 +106,12 @@ impl ApiRequest {
     }
 
     async fn create_app(&self) -> ApiResult {
-        let mut app = App::read(None, None, &self.json()?)?;
-        check_app(&app, None)?;
+        let body = self.json()?;
+        let (app, has_role) = (App::read(None, None, &body)?, !body["role"].is_null());
+        let state = self.leader.state.lock().await;
+        let (policy, is_role_enforced) = (state.policy().clone(), state.is_role_enforced(&app.id));
+        drop((state, body));
+        let mut app = policy.admit(app, None, has_role, is_role_enforced)?;
         let mut state = self.leader.state.lock().await;
         if state.apps.contains_key(&app.id) {
             let message = format!("An app with id [{}] already exists.", app.id);
@@ -146,12 +149,18 @@ impl ApiRequest {
         let state = self.leader.state.lock().await;
         let present: Vec<_> = updates
             .iter()
-            .map(|update| state.apps.get(&update.id).cloned())
+            .map(|update| {
+                (
+                    state.apps.get(&update.id).cloned(),
+                    state.is_role_enforced(&update.id),
+                )
+            })
             .collect();
+        let policy = state.policy().clone();
         drop(state);
         let (mut apps, mut bytes) = (Vec::new(), 0);
-        for (update, present) in updates.into_iter().zip(present) {
-            let app = match update.apply(present.as_deref())? {
+        for (update, (present, is_role_enforced)) in updates.into_iter().zip(present) {
+            let app = match update.apply(present.as_deref(), &policy, is_role_enforced)? {
                 Outcome::Definition(app) => *app,
                 Outcome::Version(version) => self.load_version(&update.id, &version).await?,
             };

@@ -73,7 +73,8 @@ impl Serialize for GroupView<'_> {
             fields.serialize_entry("version", &group.version)?;
         }
         if self.id != ROOT && id::parent(self.id) == ROOT {
-            fields.serialize_entry("enforceRole", &false)?;
+            let is_enforced = self.groups.get(self.id).is_some_and(|group| group.enforce_role);
+            fields.serialize_entry("enforceRole", &is_enforced)?;
         }
         fields.end()
     }

@@ -26,8 +26,9 @@ impl ApiRequest {
             "GET" => read(&*self.leader.state.lock().await, &path, &self.parameters),
             "POST" | "PUT" => self.put_group(&path).await,
             "PATCH" if path != ROOT => {
-                schema::GROUP.check(&self.json()?)?;
-                patch(&*self.leader.state.lock().await, &path)
+                let update = self.json()?;
+                schema::GROUP.check(&update)?;
+                patch(&mut *self.leader.state.lock().await, &path, &update)
             }
             "DELETE" => {
                 let removal = |draft: &mut Draft<'_>| {
@@ -96,13 +97,23 @@ fn split(path: &str) -> (&str, &str) {
     (id::parent(path), path.rsplit('/').next().unwrap_or_default())
 }
 
-/// PATCH only ever sets `enforceRole` of a top-level group. Here that is always false, so nothing changes.
-fn patch(state: &State, id: &str) -> ApiResult {
+/// PATCH only ever sets `enforceRole` of a top-level group.
+fn patch(state: &mut State, id: &str, update: &Value) -> ApiResult {
     if id::parent(id) != ROOT {
         return Err(ApiError::invalid("/", &format!("{id} is not a top-level group")));
     }
-    if !state.groups.contains_key(id) {
-        return Err(ApiError::unknown_group(id).with_details());
+    let group = state
+        .groups
+        .get(id)
+        .ok_or_else(|| ApiError::unknown_group(id).with_details())?;
+    if let Some(is_enforced) = update["enforceRole"]
+        .as_bool()
+        .filter(|it| *it != group.enforce_role)
+    {
+        state.change(id, false, |draft| {
+            draft.enforce_role(id, is_enforced);
+            Ok(())
+        })?;
     }
     Ok(StatusCode::OK.into_response())
 }
@@ -244,7 +255,13 @@ mod tests {
     #[test]
     fn only_a_top_level_group_can_be_patched() {
         for (id, status) in [("/g", 200), ("/nothing", 404), ("/g/inner", 422)] {
-            assert_eq!(text(patch(&state(), id)).0, status, "{id}");
+            let mut state = state();
+            assert_eq!(
+                text(patch(&mut state, id, &json!({"enforceRole": true}))).0,
+                status,
+                "{id}"
+            );
+            assert_eq!(state.is_role_enforced("/g/a"), status == 200, "{id}");
         }
     }
 }

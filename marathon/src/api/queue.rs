@@ -57,6 +57,13 @@ fn list(state: &State, has_offers: bool) -> Response {
     let waiting = state.apps.values().filter(|app| state.missing_tasks(&app.id) > 0);
     let entries = waiting.enumerate().map(|(index, app)| {
         let delay = state.backoff.delay(&app.id, state.now).as_secs();
+        let mut offers = state
+            .queue
+            .to_json(&app.id, has_offers && index < MAX_APPS_WITH_OFFERS);
+        if let Some(reason) = state.waiting_reason(&app.id) {
+            // Clients that know all fields of an entry, such as PyPI's `marathon`, do not look into the summary.
+            offers["processedOffersSummary"]["waitingReason"] = reason.into();
+        }
         Entry {
             app,
             count: state.missing_tasks(&app.id),
@@ -65,9 +72,7 @@ fn list(state: &State, has_offers: bool) -> Response {
                 time_left_seconds: delay,
                 overdue: delay == 0,
             },
-            offers: state
-                .queue
-                .to_json(&app.id, has_offers && index < MAX_APPS_WITH_OFFERS),
+            offers,
         }
     });
     listed("queue", entries)

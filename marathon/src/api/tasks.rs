@@ -13,7 +13,8 @@ use super::request::{ApiRequest, ApiResult, deployed, listed, ok, wrong_method};
 use crate::engine::State;
 use crate::engine::apps::draft::Draft;
 use crate::engine::apps::tree::below;
-use crate::engine::tasks::task::Task;
+use crate::engine::tasks::reservation::Reservation;
+use crate::engine::tasks::task::{Task, TaskView};
 use crate::error::ApiError;
 
 impl ApiRequest {
@@ -43,8 +44,11 @@ pub fn list(state: &State, parameters: &Parameters) -> Response {
     };
     let tasks = state.apps.values().flat_map(|app| {
         let ports = app.service_ports();
-        state.tasks.of(&app.id).filter(is_wanted).map(move |task| {
-            let mut shown = task.view();
+        let stopped = state
+            .stopped_instances(&app.id)
+            .filter(move |_| !(running || staging));
+        let tasks = state.tasks.of(&app.id).filter(is_wanted).map(Task::view);
+        tasks.chain(stopped.map(Reservation::view)).map(move |mut shown| {
             shown.service_ports.clone_from(&ports);
             shown
         })
@@ -55,20 +59,17 @@ pub fn list(state: &State, parameters: &Parameters) -> Response {
 /// The tasks of an app, or of all apps in a group.
 pub fn list_of(state: &State, app: &str) -> ApiResult {
     let Some(group) = wildcard(app) else {
-        return Ok(listed("tasks", tasks_of(state, app)?.map(Task::view)));
+        return Ok(listed("tasks", tasks_of(state, app)?));
     };
     if !state.groups.contains_key(group) {
         return Err(ApiError::unknown_group(group).with_details());
     }
     let apps = below(&state.apps, group).map(|(id, _)| id);
-    Ok(listed(
-        "tasks",
-        apps.flat_map(|app| state.tasks.of(app)).map(Task::view),
-    ))
+    Ok(listed("tasks", apps.flat_map(|app| state.task_views(app))))
 }
 
-fn tasks_of<'a>(state: &'a State, app: &str) -> Result<impl Iterator<Item = &'a Task> + use<'a>, ApiError> {
-    let tasks = state.apps.contains_key(app).then(|| state.tasks.of(app));
+fn tasks_of<'a>(state: &'a State, app: &'a str) -> Result<impl Iterator<Item = TaskView<'a>>, ApiError> {
+    let tasks = state.apps.contains_key(app).then(|| state.task_views(app));
     tasks.ok_or_else(|| ApiError::unknown_app(app))
 }
 
@@ -77,7 +78,7 @@ fn tasks_of<'a>(state: &'a State, app: &str) -> Result<impl Iterator<Item = &'a 
 pub enum Kill {
     /// Each task is replaced when it has ended.
     Replace,
-    /// The tasks are forgotten, so new instances replace them at once.
+    /// The tasks are forgotten, so new instances replace them at once. Their persistent volumes are destroyed.
     Wipe,
     /// Their apps get as many instances fewer.
     Scale { force: bool },
@@ -99,10 +100,10 @@ impl Kill {
 
     /// Kills the tasks of an app that run on `host`. Without a host, and with `*`, it kills all.
     pub fn all_of(self, state: &mut State, app: &str, host: Option<&str>) -> ApiResult {
-        let is_meant = |task: &&Task| host.is_none_or(|host| host == "*" || host == task.host);
-        let tasks: Vec<&Task> = tasks_of(state, app)?.filter(is_meant).collect();
-        let shown = listed("tasks", tasks.iter().map(|task| task.view()));
-        self.apply(state, ids(&tasks), shown)
+        let is_meant = |task: &TaskView<'_>| host.is_none_or(|host| host == "*" || host == task.host);
+        let tasks: Vec<_> = tasks_of(state, app)?.filter(is_meant).collect();
+        let (ids, shown) = (ids(&tasks), listed("tasks", tasks.into_iter()));
+        self.apply(state, ids, shown)
     }
 
     /// Kills one task of an app.
@@ -110,16 +111,21 @@ impl Kill {
         let task = tasks_of(state, app)?.find(|task| task.id == id).ok_or_else(|| {
             ApiError::new(StatusCode::NOT_FOUND, format!("Task '{id}' does not exist")).with_details()
         })?;
-        let shown = ok(&BTreeMap::from([("task", task.view())]));
-        self.apply(state, ids(&[task]), shown)
+        let shown = ok(&BTreeMap::from([("task", task)]));
+        self.apply(state, vec![id.to_owned()], shown)
     }
 
     /// Kills the tasks whose ids the body lists. Those that do not exist are ignored.
     pub fn by_ids(self, state: &mut State, body: &Value) -> ApiResult {
-        let tasks = read_ids(body)?.into_iter().filter_map(|id| state.tasks.get(id));
-        let tasks: Vec<&Task> = tasks.filter(|task| state.apps.contains_key(&task.app)).collect();
-        let shown = listed("tasks", tasks.iter().map(|task| task.view()));
-        self.apply(state, ids(&tasks), shown)
+        let tasks = read_ids(body)?.into_iter().filter_map(|id| {
+            let stopped = || state.reservation_of(id).map(Reservation::view);
+            state.tasks.get(id).map(Task::view).or_else(stopped)
+        });
+        let tasks: Vec<_> = tasks
+            .filter(|task| state.apps.contains_key(task.app_id))
+            .collect();
+        let (ids, shown) = (ids(&tasks), listed("tasks", tasks.into_iter()));
+        self.apply(state, ids, shown)
     }
 
     /// `shown` shows the tasks as they were before. It is the response unless there is a deployment.
@@ -127,9 +133,16 @@ impl Kill {
         if let Self::Scale { force } = self {
             let mut counts = BTreeMap::<String, i32>::new();
             // The others are no instances any more, and scaling for them would cost a task that nobody has named.
-            let tasks = ids.iter().filter_map(|id| state.tasks.get(id));
-            for task in tasks.filter(|task| task.killed_at.is_none() && !task.is_inactive) {
-                *counts.entry(task.app.clone()).or_default() += 1;
+            let apps = ids
+                .iter()
+                .filter_map(|id| match (state.reservation_of(id), state.tasks.get(id)) {
+                    (Some(reservation), _) => reservation.is_active().then_some(&reservation.key.app),
+                    (None, task) => task
+                        .filter(|it| it.killed_at.is_none() && !it.is_inactive)
+                        .map(|it| &it.app),
+                });
+            for app in apps {
+                *counts.entry(app.clone()).or_default() += 1;
             }
             let scaling = |draft: &mut Draft<'_>| {
                 for (app, count) in counts {
@@ -138,6 +151,9 @@ impl Kill {
                 Ok(())
             };
             shown = deployed(&state.change("/", force, scaling)?);
+            for id in &ids {
+                state.suspend_instance(id);
+            }
         }
         for id in &ids {
             if self == Self::Wipe {
@@ -150,8 +166,8 @@ impl Kill {
     }
 }
 
-fn ids(tasks: &[&Task]) -> Vec<String> {
-    tasks.iter().map(|task| task.id.clone()).collect()
+fn ids(tasks: &[TaskView<'_>]) -> Vec<String> {
+    tasks.iter().map(|task| task.id.to_owned()).collect()
 }
 
 fn read_ids(body: &Value) -> Result<BTreeSet<&str>, ApiError> {

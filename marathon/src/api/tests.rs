@@ -8,6 +8,7 @@ use futures::FutureExt as _;
 use http_body_util::BodyExt as _;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::limits::MAX_VIOLATIONS;
+use mesoscloud_marathon_api::validate::Policy;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -37,6 +38,7 @@ pub fn state() -> State {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
         announces_killing: false,
+        ..Rules::default()
     });
     let apps = [
         app(json!({"id": "/g/a", "cmd": "Sleep 1", "instances": 4})),
@@ -201,9 +203,9 @@ fn update(request: &str, body: Value, present: Option<&App>) -> Result<Outcome, 
     let mode = Mode::of(method, &Parameters::from(query));
     if body.is_array() {
         let [update] = Update::list(body, mode)?.try_into().unwrap();
-        update.apply(present)
+        update.apply(present, &Policy::default(), false)
     } else {
-        Update::single("/a".to_owned(), body, mode).apply(present)
+        Update::single("/a".to_owned(), body, mode).apply(present, &Policy::default(), false)
     }
 }
 
@@ -315,7 +317,9 @@ fn repetition_in_a_request_does_not_multiply_the_work() {
         let mode = *[Mode::Merge, Mode::Replace].choose(&mut random).unwrap();
         let result = Update::list(list, mode).and_then(|updates| {
             assert_eq!(updates.len(), ids.min(repeats));
-            updates.iter().try_for_each(|update| update.apply(None).map(drop))
+            updates
+                .iter()
+                .try_for_each(|update| update.apply(None, &Policy::default(), false).map(drop))
         });
         if let Err(error) = result {
             rejected += 1;

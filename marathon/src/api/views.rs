@@ -71,7 +71,7 @@ impl Serialize for AppView<'_> {
             counts: embed.counts.then(|| Counts::of(tasks()).into()),
             deployments: embed.deployments.then_some(deployment.as_slice()),
             readiness_check_results: embed.readiness.then(|| state.readiness_results(&app.id)),
-            tasks: embed.tasks.then(|| tasks().map(Task::view).collect()),
+            tasks: embed.tasks.then(|| state.task_views(&app.id).collect()),
             last_task_failure: state.failures.get(&app.id).filter(|_| embed.last_task_failure),
             tasks_stats: embed.task_stats.then(|| StatsByVersion::of(state, app)),
         };

@@ -18,7 +18,7 @@ pub enum Key {
     /// The definition of an app.
     App(String),
     Group(String),
-    /// The tasks of an app, and its last failure.
+    /// The tasks of an app, its reservations, and its last failure.
     Tasks(String),
     /// The deployment that leads to this version.
     Deployment(String),

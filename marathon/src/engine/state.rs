@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::id;
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
+use mesoscloud_marathon_api::validate::Policy;
 use rand::rngs::StdRng;
 
 use super::apps::deployment::{Deployment, Deployments};
@@ -15,11 +17,13 @@ use super::apps::tree::{self, Group};
 use super::effects::{Effects, Key};
 use super::scheduling::backoff::Backoff;
 use super::scheduling::queue::Queue;
+use super::scheduling::secrets::Secrets;
 use super::tasks::collection::Tasks;
+use super::tasks::reservation::{InstanceKey, Reservations};
 use super::tasks::task::{Task, TaskFailure};
 
 /// The settings that matter for decisions.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Rules {
     /// A task that does not run after this time is killed.
     pub launch_timeout: Duration,
@@ -27,6 +31,10 @@ pub struct Rules {
     pub revive_interval: Duration,
     /// Whether a kill is published as a status `TASK_KILLING`.
     pub announces_killing: bool,
+    /// What apps are allowed.
+    pub policy: Policy,
+    /// The framework's principal, which Mesos wants to find in its reservations.
+    pub principal: Option<String>,
 }
 
 /// Everything a leader knows.
@@ -44,6 +52,12 @@ pub struct State {
     pub history: History,
     pub(super) service_ports: ServicePorts,
     pub tasks: Tasks,
+    pub reservations: Reservations,
+    /// Those with volumes that Mesos has offered, and of which there is no record.
+    pub(super) unknown_reservations: BTreeSet<InstanceKey>,
+    pub(super) secrets: Secrets,
+    /// The roles for which the master does not register the framework, and why.
+    pub refused_roles: BTreeMap<String, String>,
     /// Deployments that are not complete yet.
     pub deployments: Deployments,
     /// Apps whose deployment was given up. Their outdated tasks are not replaced.
@@ -56,6 +70,10 @@ pub struct State {
     pub(super) revived_at: Option<Timestamp>,
     /// Apps that may fit offers which were declined.
     pub(super) wants_offers: BTreeSet<String>,
+    /// Whether offers are needed although no app waits: to give back reservations, or for further roles.
+    pub(super) wants_all_offers: bool,
+    /// When the present master was first asked for all tasks.
+    pub(super) reconciled_at: Option<Timestamp>,
     /// The agents that have made offers since the last time that one of their tasks was lost.
     pub(super) agents: BTreeSet<String>,
     /// Since when there are others, on which tasks may run that were lost before.
@@ -90,6 +108,10 @@ impl State {
             history: History::default(),
             service_ports: ServicePorts::default(),
             tasks: Tasks::default(),
+            reservations: Reservations::default(),
+            unknown_reservations: BTreeSet::new(),
+            secrets: Secrets::default(),
+            refused_roles: BTreeMap::new(),
             deployments: Deployments::default(),
             halted: BTreeSet::new(),
             backoff: Backoff::default(),
@@ -97,6 +119,8 @@ impl State {
             registered_at: None,
             revived_at: None,
             wants_offers: BTreeSet::new(),
+            wants_all_offers: false,
+            reconciled_at: None,
             agents: BTreeSet::new(),
             new_agents_since: None,
             reviewed_at: None,
@@ -114,6 +138,16 @@ impl State {
     /// The version of the last change, which is that of the root group. No two changes have the same, and each has a newer one.
     pub fn version(&self) -> &str {
         self.groups.get("/").map_or("", |root| root.version.as_str())
+    }
+
+    pub fn policy(&self) -> &Policy {
+        &self.rules.policy
+    }
+
+    /// Whether the top-level group of an app enforces its role.
+    pub fn is_role_enforced(&self, app: &str) -> bool {
+        let group = id::top_level_group(app).and_then(|group| self.groups.get(group));
+        group.is_some_and(|group| group.enforce_role)
     }
 
     /// The tasks of one app.

@@ -18,8 +18,9 @@ use tokio::time::{Instant, interval_at, sleep, timeout, timeout_at};
 use super::http::{HttpClient, http_client};
 use super::leadership::Leader;
 use super::masters::{Master, Masters};
+use super::roles::Roles;
 use crate::engine::State;
-use crate::mesos::{Agents, Call, Decoder, Event, FrameworkInfo, Frameworks, Id, Request};
+use crate::mesos::{Agents, Call, Decoder, Event, FrameworkInfo, FrameworkRoles, Frameworks, Id, Request};
 
 /// After a failure, Marathon waits for a random part of this before it subscribes again. The time doubles with each attempt, up to the
 /// longest.
@@ -50,7 +51,13 @@ pub async fn run(leader: Arc<Leader>, masters: Masters, calls: mpsc::Receiver<Ca
     let (sender, mut detected) = watch::channel(None);
     leader.spawn_while_leading(masters.watch(leader.settings.zk_session_timeout, sender));
     let http = http_client(TIMEOUT, 1);
-    let mut driver = Driver { leader, calls, http };
+    let mut driver = Driver {
+        leader,
+        calls,
+        http,
+        roles: Roles::default(),
+        previous: None,
+    };
     let mut changed = detected.changed().await;
     while changed.is_ok() {
         let master = detected.borrow_and_update().clone();
@@ -65,6 +72,8 @@ pub async fn run(leader: Arc<Leader>, masters: Masters, calls: mpsc::Receiver<Ca
 enum Failure {
     /// The master does not lead, and names the one that does.
     Redirect(String),
+    /// The framework needs other roles.
+    Roles,
     Other(String),
 }
 
@@ -78,6 +87,9 @@ struct Driver {
     leader: Arc<Leader>,
     calls: mpsc::Receiver<Call>,
     http: HttpClient,
+    roles: Roles,
+    /// The events of a subscription that is being replaced. Until then it stays open, so that the failover timeout does not begin.
+    previous: Option<Incoming>,
 }
 
 impl Driver {
@@ -88,6 +100,7 @@ impl Driver {
             tracing::warn!("no Mesos master leads");
             return std::future::pending().await;
         };
+        (self.roles, self.previous) = (Roles::default(), None);
         let (mut backoff, mut redirect) = (BACKOFF, None);
         loop {
             let begun = Instant::now();
@@ -102,6 +115,10 @@ impl Driver {
             let Err(failure) = self.subscribe(&address).await;
             self.leader.handle(State::lose_master).await;
             let reason = match failure {
+                Failure::Roles => {
+                    redirect = is_redirected.then_some(address);
+                    continue;
+                }
                 Failure::Redirect(leader) if !is_redirected => {
                     redirect = Some(leader);
                     continue;
@@ -109,6 +126,7 @@ impl Driver {
                 Failure::Redirect(leader) => format!("it says that {leader} leads"),
                 Failure::Other(reason) => reason,
             };
+            self.previous = None;
             tracing::warn!("not subscribed to the Mesos master {address}: {reason}");
             if begun.elapsed() > MAX_BACKOFF {
                 backoff = BACKOFF;
@@ -125,9 +143,9 @@ impl Driver {
         if framework.is_none() {
             self.check_first_registration(address).await?;
         }
-        let response = self
-            .send(address, None, &Call::subscribe(self.framework_info(framework)))
-            .await?;
+        let roles = self.roles.attempt(self.leader.state.lock().await.roles());
+        let info = self.framework_info(framework, roles.clone());
+        let response = self.send(address, None, &Call::subscribe(info)).await?;
         if response.status() != StatusCode::OK {
             return Err(describe(response).await.into());
         }
@@ -142,14 +160,21 @@ impl Driver {
             tokio::select! {
                 // Events lead to calls, so no more are read while calls wait.
                 biased;
-                Some(call) = self.calls.recv() => self.call(address, stream.as_ref(), &call).await?,
+                Some(call) = self.calls.recv() => {
+                    // An app that needs a new role also asks for offers.
+                    if matches!(call, Call::Revive) && self.roles.lacks_any(&self.leader.state.lock().await.roles()) {
+                        self.previous = Some(body);
+                        return Err(Failure::Roles);
+                    }
+                    self.call(address, stream.as_ref(), &call).await?;
+                }
                 _ = reconciliation.tick() => self.leader.handle(State::reconcile).await,
                 frame = timeout_at(deadline, body.frame()) => {
                     let frame = frame.map_err(|_| "no heartbeat")?.ok_or("the connection was closed")?;
                     let bytes = frame.map_err(|error| error.to_string())?.into_data().unwrap_or_default();
                     let bytes = collect(&mut body, bytes.into(), handling_time).await;
                     let begun = Instant::now();
-                    self.handle(address, decoder.decode(&bytes)?).await?;
+                    self.handle(address, &roles, decoder.decode(&bytes)?).await?;
                     handling_time = begun.elapsed();
                     deadline = Instant::now() + SILENCE_TIMEOUT;
                 }
@@ -158,20 +183,31 @@ impl Driver {
     }
 
     /// Passes events to the state. Fails if the master ends the subscription with one.
-    async fn handle(&self, address: &str, events: Vec<Event>) -> Result<(), String> {
-        let mut result = Ok(());
+    async fn handle(&mut self, address: &str, roles: &[String], events: Vec<Event>) -> Result<(), Failure> {
+        let (mut result, mut refused) = (Ok(()), None);
         for event in &events {
             match event {
                 Event::Subscribed { subscribed } => {
+                    self.roles.accept(roles.to_vec());
+                    (refused, self.previous) = (Some(self.roles.refused.clone()), None);
                     self.leader.master.send_replace(Some(address.to_owned()));
                     let framework = &subscribed.framework_id.value;
                     tracing::info!("subscribed to the Mesos master {address} as the framework {framework}");
                 }
-                Event::Error { error } => result = Err(format!("it reports the error {:?}", error.message)),
+                Event::Error { error } if self.roles.refuse(roles, &error.message) => {
+                    tracing::warn!("the Mesos master {address} refuses a role: {}", error.message);
+                    result = Err(Failure::Roles);
+                }
+                Event::Error { error } => {
+                    result = Err(format!("it reports the error {:?}", error.message).into());
+                }
                 _ => {}
             }
         }
         let handle = |state: &mut State| {
+            if let Some(refused) = refused {
+                state.refused_roles = refused;
+            }
             for event in events {
                 state.handle_event(event);
             }
@@ -230,7 +266,7 @@ impl Driver {
         self.leader.state.lock().await.framework.as_ref().map(Id::from)
     }
 
-    fn framework_info(&self, id: Option<Id>) -> FrameworkInfo {
+    fn framework_info(&self, id: Option<Id>, roles: Vec<String>) -> FrameworkInfo {
         let settings = &self.leader.settings;
         FrameworkInfo {
             id,
@@ -241,6 +277,7 @@ impl Driver {
             failover_timeout: settings.failover_timeout,
             checkpoint: true,
             principal: settings.mesos_principal.clone(),
+            roles: FrameworkRoles::of(roles),
         }
     }
 

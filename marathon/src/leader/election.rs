@@ -9,10 +9,10 @@ use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 use zookeeper_client as zk;
 
-use super::driver;
 use super::leadership::Leader;
 use super::masters::Masters;
 use super::metrics::Metrics;
+use super::{driver, secrets};
 use crate::settings::Settings;
 use crate::storage::admission::check_admission;
 use crate::storage::compatibility::check_revision;
@@ -177,6 +177,7 @@ impl Candidate {
         let leader = Leader::start(settings, &self.ensemble, client.clone(), node, metrics);
         let (leader, calls) = leader.await?;
         leader.spawn_while_leading(driver::run(Arc::clone(&leader), self.masters.clone(), calls));
+        leader.spawn_while_leading(secrets::run(Arc::clone(&leader)));
         let reign = Reign(leader);
         tracing::info!("this Marathon leads");
         self.leadership

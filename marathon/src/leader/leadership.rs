@@ -81,6 +81,8 @@ impl Leader {
             launch_timeout: settings.task_launch_timeout,
             revive_interval: settings.revive_interval,
             announces_killing: settings.has_task_killing(),
+            policy: settings.policy(),
+            principal: settings.mesos_principal.clone(),
         });
         let began = (Timestamp::now(), Instant::now());
         state.now = began.0;

@@ -9,3 +9,5 @@ pub mod leadership;
 pub mod masters;
 pub mod metrics;
 mod probe;
+mod roles;
+pub mod secrets;

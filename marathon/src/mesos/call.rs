@@ -1,8 +1,10 @@
 //! What a framework sends to a master.
 
+use mesoscloud_marathon_api::app::ANY_ROLE;
 use serde::Serialize;
 
 use super::launch::TaskInfo;
+use super::resource::Portion;
 use super::values::Id;
 
 /// A call with the framework that makes it. One that subscribes for the first time has no id.
@@ -44,12 +46,11 @@ impl Call {
         Self::Subscribe { subscribe }
     }
 
-    /// Launches tasks. What they leave of the offer is offered again at once.
-    pub fn launch(offer: Id, task_infos: Vec<TaskInfo>) -> Self {
-        let launch = Launch { task_infos };
+    /// Uses an offer. What the operations leave of it is offered again at once.
+    pub fn accept(offer: Id, operations: Operations) -> Self {
         let accept = Accept {
             offer_ids: [offer],
-            operations: [Operation::Launch { launch }],
+            operations: operations.into(),
             filters: Filters { refuse_seconds: 0 },
         };
         Self::Accept { accept }
@@ -77,7 +78,7 @@ pub struct Subscribe {
     framework_info: FrameworkInfo,
 }
 
-/// It names no capabilities, so a task on an unreachable agent is reported as `TASK_LOST`.
+/// It is not partition-aware, so a task on an unreachable agent is reported as `TASK_LOST`.
 #[derive(Debug, Serialize)]
 pub struct FrameworkInfo {
     pub id: Option<Id>,
@@ -89,19 +90,106 @@ pub struct FrameworkInfo {
     pub failover_timeout: f64,
     pub checkpoint: bool,
     pub principal: Option<String>,
+    #[serde(flatten)]
+    pub roles: Option<FrameworkRoles>,
+}
+
+/// The roles of a framework, with the capability that they need.
+#[derive(Debug, Serialize)]
+pub struct FrameworkRoles {
+    roles: Vec<String>,
+    capabilities: [Capability; 1],
+}
+
+impl FrameworkRoles {
+    /// Nothing is said of roles if there is only `*`, so that masters of every version accept the framework.
+    pub fn of(roles: Vec<String>) -> Option<Self> {
+        let capabilities = [Capability::MultiRole];
+        (roles != [ANY_ROLE]).then_some(Self { roles, capabilities })
+    }
+}
+
+#[derive(Debug, Serialize)]
+#[serde(tag = "type", rename_all = "SCREAMING_SNAKE_CASE")]
+enum Capability {
+    MultiRole,
 }
 
 #[derive(Debug, Serialize)]
 pub struct Accept {
     offer_ids: [Id; 1],
-    operations: [Operation; 1],
+    operations: Vec<Operation>,
     filters: Filters,
+}
+
+/// What is done with one offer. The master drops an operation that it cannot apply, and reports that only of a launch.
+#[derive(Debug, Default)]
+pub struct Operations {
+    pub destroy: Vec<Portion>,
+    pub unreserve: Vec<Portion>,
+    /// The resources of each new reservation, and the volumes that are made of them.
+    pub reserve: Vec<(Vec<Portion>, Vec<Portion>)>,
+    pub launch: Vec<TaskInfo>,
+}
+
+impl Operations {
+    pub fn is_empty(&self) -> bool {
+        self.destroy.is_empty() && self.unreserve.is_empty() && self.instances() == 0
+    }
+
+    /// How many instances get resources.
+    pub fn instances(&self) -> usize {
+        self.reserve.len() + self.launch.len()
+    }
+}
+
+impl From<Operations> for Vec<Operation> {
+    fn from(operations: Operations) -> Self {
+        let mut list = Self::new();
+        if let volumes @ [_, ..] = operations.destroy.as_slice() {
+            let destroy = Volumes {
+                volumes: volumes.into(),
+            };
+            list.push(Operation::Destroy { destroy });
+        }
+        if let resources @ [_, ..] = operations.unreserve.as_slice() {
+            let unreserve = Resources {
+                resources: resources.into(),
+            };
+            list.push(Operation::Unreserve { unreserve });
+        }
+        for (resources, volumes) in operations.reserve {
+            let (reserve, create) = (Resources { resources }, Volumes { volumes });
+            list.extend([Operation::Reserve { reserve }, Operation::Create { create }]);
+        }
+        if !operations.launch.is_empty() {
+            let task_infos = operations.launch;
+            list.push(Operation::Launch {
+                launch: Launch { task_infos },
+            });
+        }
+        list
+    }
 }
 
 #[derive(Debug, Serialize)]
 #[serde(tag = "type", rename_all = "SCREAMING_SNAKE_CASE")]
 enum Operation {
+    Destroy { destroy: Volumes },
+    Unreserve { unreserve: Resources },
+    Reserve { reserve: Resources },
+    Create { create: Volumes },
     Launch { launch: Launch },
+}
+
+#[derive(Debug, Serialize)]
+struct Volumes {
+    volumes: Vec<Portion>,
+}
+
+#[derive(Debug, Serialize)]
+struct Resources {
+    resources: Vec<Portion>,
 }
 
 #[derive(Debug, Serialize)]

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use mesoscloud_marathon_api::definition::{ContainerKind, IpProtocol, VolumeMode};
 use serde::{Serialize, Serializer};
 
-use super::values::{Amount, Id, Nanoseconds, Range, Ranges, Scalar};
+use super::resource::Portion;
+use super::values::{Id, Nanoseconds};
 
 #[derive(Debug, Serialize)]
 pub struct TaskInfo {
     pub name: String,
     pub task_id: Id,
     pub agent_id: Id,
-    pub resources: Vec<TaskResource>,
+    pub resources: Vec<Portion>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<&'static str, Limit>,
     pub command: CommandInfo,
@@ -21,53 +22,6 @@ pub struct TaskInfo {
     pub kill_policy: Option<KillPolicy>,
     pub labels: Labels,
     pub discovery: DiscoveryInfo,
-}
-
-/// A resource that a task takes. One that Mesos finds invalid fails all tasks of the launch, also those of other apps
-/// (`validateAndUpgradeResources`), so no invalid one can be made.
-#[derive(Debug, Serialize)]
-pub struct TaskResource {
-    name: &'static str,
-    #[serde(flatten)]
-    value: ResourceValue,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(tag = "type", rename_all = "SCREAMING_SNAKE_CASE")]
-enum ResourceValue {
-    Scalar { scalar: Scalar },
-    Ranges { ranges: Ranges },
-}
-
-impl TaskResource {
-    /// An amount, unless Mesos would count it as nothing.
-    pub fn scalar(name: &'static str, value: f64) -> Option<Self> {
-        let scalar = Scalar { value };
-        (Amount::from(value) > Amount(0)).then_some(Self {
-            name,
-            value: ResourceValue::Scalar { scalar },
-        })
-    }
-
-    /// Host ports, if there are any. One that is used for both TCP and UDP is taken once.
-    pub fn ports(ports: &[u16]) -> Option<Self> {
-        let mut ports: Vec<u64> = ports.iter().copied().map(u64::from).collect();
-        ports.sort_unstable();
-        ports.dedup();
-        let range: Vec<Range> = ports
-            .into_iter()
-            .map(|port| Range {
-                begin: port,
-                end: port,
-            })
-            .collect();
-        (!range.is_empty()).then_some(Self {
-            name: "ports",
-            value: ResourceValue::Ranges {
-                ranges: Ranges { range },
-            },
-        })
-    }
 }
 
 /// The most that a task may use of a resource. It can be infinite.
@@ -213,6 +167,21 @@ pub enum Image {
 #[derive(Debug, Serialize)]
 pub struct ImageName {
     pub name: String,
+    /// The `config.json` with which it is pulled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub config: Option<Secret>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(tag = "type", rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum Secret {
+    Value { value: SecretData },
+}
+
+#[derive(Debug, Serialize)]
+pub struct SecretData {
+    /// In Base64.
+    pub data: String,
 }
 
 #[derive(Debug, Default, Serialize)]

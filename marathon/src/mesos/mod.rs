@@ -8,12 +8,14 @@ mod launch;
 mod offer;
 mod operator;
 mod record_io;
+mod resource;
 mod values;
 
-pub use self::call::{Call, Filters, FrameworkInfo, Request, TaskRef};
+pub use self::call::{Call, Filters, FrameworkInfo, FrameworkRoles, Operations, Request, TaskRef};
 pub use self::event::{Event, Source, TaskState, TaskStatus};
 pub use self::launch::*;
 pub use self::offer::{Attribute, Offer, Text};
 pub use self::operator::{Agents, Frameworks};
 pub use self::record_io::Decoder;
+pub use self::resource::{DiskInfo, Owner, Portion, Resource};
 pub use self::values::{Amount, Id, Nanoseconds, Range, Ranges, Scalar, Set};

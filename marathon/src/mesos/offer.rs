@@ -1,8 +1,10 @@
 //! An offer of an agent's free resources.
 
+use mesoscloud_marathon_api::app::ANY_ROLE;
 use serde::Deserialize;
 
-use super::values::{Id, Nanoseconds, Ranges, Resource, Scalar, Set};
+use super::resource::Resource;
+use super::values::{Id, Nanoseconds, Ranges, Scalar, Set};
 
 #[derive(Debug, Clone, Deserialize)]
 pub struct Offer {
@@ -13,6 +15,7 @@ pub struct Offer {
     pub resources: Vec<Resource>,
     #[serde(default)]
     pub attributes: Vec<Attribute>,
+    allocation_info: Option<AllocationInfo>,
     domain: Option<Domain>,
     unavailability: Option<Unavailability>,
 }
@@ -30,6 +33,11 @@ pub struct Attribute {
 #[derive(Debug, Clone, Deserialize)]
 pub struct Text {
     pub value: String,
+}
+
+#[derive(Debug, Clone, Deserialize)]
+struct AllocationInfo {
+    role: String,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -56,6 +64,11 @@ struct Unavailability {
 }
 
 impl Offer {
+    /// The role to which it is made. Masters that do not know frameworks with several roles name none.
+    pub fn role(&self) -> &str {
+        self.allocation_info.as_ref().map_or(ANY_ROLE, |info| &info.role)
+    }
+
     /// The names of the agent's region and zone.
     pub fn fault_domain(&self) -> Option<(&str, &str)> {
         let domain = self.domain.as_ref()?.fault_domain.as_ref()?;

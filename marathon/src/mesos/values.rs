@@ -55,14 +55,9 @@ impl From<f64> for Amount {
     }
 }
 
-/// A resource that an agent offers.
-#[derive(Debug, Clone, Deserialize)]
-pub struct Resource {
-    pub name: String,
-    pub role: Option<String>,
-    pub scalar: Option<Scalar>,
-    pub ranges: Option<Ranges>,
-    pub set: Option<Set>,
-    /// Present for persistent volumes and mounted disks.
-    pub disk: Option<serde::de::IgnoredAny>,
+impl From<Amount> for f64 {
+    #[allow(clippy::cast_precision_loss)] // No agent has 2^52 thousandths of anything.
+    fn from(amount: Amount) -> Self {
+        amount.0 as Self / 1000.0
+    }
 }

@@ -62,6 +62,7 @@ impl Import {
                 Group {
                     dependencies,
                     version,
+                    enforce_role: group.enforce_role.unwrap_or_default(),
                 },
             )
         });

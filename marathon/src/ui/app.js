@@ -112,6 +112,14 @@ const facts = app => {
       `${plural(app.cpus, "CPU")}, ${size(app.mem)} of memory${app.disk ? `, ${size(app.disk)} of disk` : ""}${app.gpus ? `, ${plural(app.gpus, "GPU")}` : ""}`,
     ],
     ["Ports", named.join(", ")],
+    ["Role", app.role !== "*" && app.role],
+    [
+      "Persistent volumes",
+      (app.container?.volumes ?? [])
+        .filter(volume => volume.persistent)
+        .map(volume => `${volume.containerPath}, ${size(volume.persistent.size)}`)
+        .join("\n"),
+    ],
     ["Health checks", (app.healthChecks ?? []).map(describeCheck).join("\n")],
     ["Constraints", (app.constraints ?? []).map(constraint => constraint.join(" ")).join("\n")],
     // Their values may be secrets, which nobody should see by chance.

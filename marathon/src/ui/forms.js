@@ -111,6 +111,7 @@ const remove = (id, apps) => {
           : `The app is deleted, with ${plural(tasks, "running task")}.`,
       ),
       isGroup && names,
+      apps.some(app => app.residency) && element("p", {}, "All data in persistent volumes are destroyed."),
       element("p", {}, "This cannot be undone."),
     ],
     send: async force => {

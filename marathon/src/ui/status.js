@@ -32,6 +32,7 @@ const REASONS = {
 const reasonsToWait = (app, { delay, processedOffersSummary: offers }) => {
   if (delay?.timeLeftSeconds > 0)
     return ["Delayed because tasks failed", [`The next task starts in ${delay.timeLeftSeconds} s.`]];
+  if (offers?.waitingReason) return ["Waiting", [`${offers.waitingReason.replace(/^./, first => first.toUpperCase())}.`]];
   const reasons =
     [offers?.rejectSummaryLastOffers, offers?.rejectSummaryLaunchAttempt].find(reasons =>
       reasons?.some(reason => reason.declined > 0),

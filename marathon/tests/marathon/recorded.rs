@@ -30,11 +30,8 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ("standby 7/headers", REDIRECT),
     ("empty 15/", "there are no pages of help"),
     ("empty 16/", "there are no loggers of Java"),
-    ("forms 13/body/details", "no setting makes secrets possible"),
+    ("forms 13/body/details", "secrets have another setting"),
     ("forms 42/", "the original answers as if the fault were its own"),
-    ("forms 47/body/details", "there is only the role *"),
-    ("forms 59/body/details", VOLUMES),
-    ("forms 60/body/details", VOLUMES),
     ("ids 14/body/details", PARSER),
     ("ids 15/body/details", PARSER),
     ("ids 16/body/details", PARSER),
@@ -78,7 +75,6 @@ const DIFFERENCES: &[(&str, &str)] = &[
 
 const REDIRECT: &str = "a relative address also works behind a proxy with TLS";
 const CAUSE: &str = "another HTTP client has other words for what failed";
-const VOLUMES: &str = "no role makes persistent volumes possible";
 const PODS: &str = "there are no pods";
 const SETTINGS: &str = "it is a setting, and the recorded Marathon had another one";
 const PARSER: &str = "another parser has other words for what is wrong in JSON";

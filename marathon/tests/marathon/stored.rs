@@ -55,7 +55,7 @@ async fn send(marathon: &Marathon, method: &str, path: &str, body: Value) -> Rep
         .unwrap()
 }
 
-async fn succeed(marathon: &Marathon, method: &str, path: &str, body: Value) -> Value {
+pub async fn succeed(marathon: &Marathon, method: &str, path: &str, body: Value) -> Value {
     let reply = send(marathon, method, path, body).await;
     assert!(reply.status < 300, "{method} {path}: {reply:?}");
     reply.json()

@@ -7,6 +7,7 @@ use mesoscloud_marathon_api::definition::VersionInfo;
 use mesoscloud_marathon_api::error::ValidationError;
 use mesoscloud_marathon_api::id;
 use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::validate::{Policy, check_resident_update};
 
 use super::overlay::Overlay;
 use super::service_ports::{ServicePorts, keep_service_ports};
@@ -25,6 +26,7 @@ const MAX_DEFINITION: usize = 512 * 1024;
 pub struct Draft<'a> {
     pub(in crate::engine) groups: Overlay<'a, Group>,
     pub(in crate::engine) apps: Overlay<'a, Shared<App>>,
+    pub(in crate::engine) policy: &'a Policy,
     /// Apps whose tasks are replaced even if their configuration stays the same.
     restarted: BTreeSet<String>,
     defined_apps: usize,
@@ -35,10 +37,12 @@ impl<'a> Draft<'a> {
     pub(in crate::engine) fn new(
         groups: &'a BTreeMap<String, Group>,
         apps: &'a BTreeMap<String, Shared<App>>,
+        policy: &'a Policy,
     ) -> Self {
         Self {
             groups: Overlay::new(groups),
             apps: Overlay::new(apps),
+            policy,
             restarted: BTreeSet::new(),
             defined_apps: 0,
             created_groups: 0,
@@ -121,6 +125,13 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// Sets whether a top-level group enforces its role. The apps that it has keep theirs.
+    pub fn enforce_role(&mut self, id: &str, is_enforced: bool) {
+        if let Some(group) = self.groups.get_mut(id) {
+            group.enforce_role = is_enforced;
+        }
+    }
+
     /// Creates a group and those around it, as far as they are missing.
     fn create_groups(&mut self, id: &str) {
         for group in path_to_root(id) {
@@ -161,8 +172,14 @@ impl<'a> Draft<'a> {
         ports.assign(&mut configured)?;
         configured.into_iter().try_for_each(|app| check_size(app))?;
         self.apps.discard_unchanged(|old, new| old.version == new.version);
-        self.groups
-            .discard_unchanged(|old, new| old.dependencies == new.dependencies);
+        for (id, old, new) in self.apps.changes() {
+            if let (Some(old), Some(new)) = (old, new) {
+                check_resident_update(old, new).map_err(|error| error.within(&format!("/app({id})")))?;
+            }
+        }
+        self.groups.discard_unchanged(|old, new| {
+            old.dependencies == new.dependencies && old.enforce_role == new.enforce_role
+        });
         self.renew_groups(version);
         Ok(())
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::error::ValidationError;
 use mesoscloud_marathon_api::id;
-use mesoscloud_marathon_api::validate::{check_app, check_scaling};
+use mesoscloud_marathon_api::validate::check_scaling;
 use serde_json::Value;
 
 use super::draft::Draft;
@@ -27,6 +27,14 @@ impl Draft<'_> {
             return Err(ValidationError::invalid("/version", error));
         }
         self.put_group(id)?;
+        if let Some(is_enforced) = update["enforceRole"].as_bool() {
+            if is_enforced && (id == ROOT || id::parent(id) != ROOT) {
+                let error =
+                    format!("enforceRole can only be set for top-level groups, and {id} is not top-level");
+                return Err(ValidationError::invalid("/enforceRole", &error));
+            }
+            self.enforce_role(id, is_enforced);
+        }
         if let Some(factor) = update["scaleBy"].as_f64() {
             check_alone(update, "scaleBy")?;
             return self.scale_group(id, factor);
@@ -80,8 +88,10 @@ impl Draft<'_> {
             definition.to_mut()["dependencies"] = absolute;
         }
         let app = App::replace(self.app(id), Some(id), &definition)?;
-        check_app(&app, self.app(id))?;
-        self.put_app(app)
+        let group = id::top_level_group(id).and_then(|group| self.groups.get(group));
+        let is_role_enforced = group.is_some_and(|group| group.enforce_role);
+        let has_role = !definition["role"].is_null();
+        self.put_app(self.policy.admit(app, self.app(id), has_role, is_role_enforced)?)
     }
 
     fn scale_group(&mut self, id: &str, factor: f64) -> Result<(), ValidationError> {

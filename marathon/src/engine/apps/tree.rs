@@ -19,6 +19,9 @@ pub struct Group {
     pub dependencies: Vec<String>,
     /// The time of the last change in it, at any depth.
     pub version: String,
+    /// Whether new apps in this top-level group must have the role with its name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub enforce_role: bool,
 }
 
 /// A part of the tree: some groups and apps, by their ids.
@@ -31,8 +34,8 @@ pub struct Tree {
 /// The groups of a Marathon that has never been changed.
 pub fn only_root() -> BTreeMap<String, Group> {
     let root = Group {
-        dependencies: Vec::new(),
         version: Timestamp::EPOCH.to_string(),
+        ..Group::default()
     };
     BTreeMap::from([(ROOT.to_owned(), root)])
 }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use mesoscloud_marathon_api::time::Timestamp;
+
 use crate::engine::effects::{Effects, Key};
 use crate::engine::state::State;
 use crate::engine::tasks::health::Health;
@@ -18,11 +20,7 @@ impl State {
     pub fn handle_event(&mut self, event: Event) {
         match event {
             Event::Subscribed { subscribed } => self.register(subscribed.framework_id.value),
-            Event::Offers { offers } => {
-                // Otherwise, tasks could be launched that are no longer missing.
-                self.settle();
-                self.use_offers(offers.offers);
-            }
+            Event::Offers { offers } => self.use_offers(offers.offers),
             Event::Update { update } => self.update_task(update.status),
             Event::Error { error } if error.is_removal() => {
                 tracing::warn!(
@@ -45,6 +43,8 @@ impl State {
         self.registered_at = Some(self.now);
         self.revived_at = None;
         self.wants_offers.extend(self.short.keys().cloned());
+        self.wants_all_offers = self.roles().len() > 1 || self.reservations.values().next().is_some();
+        self.reconciled_at = is_new.then_some(Timestamp::EPOCH);
         self.agents.clear();
         self.tasks
             .values_mut()
@@ -72,6 +72,7 @@ impl State {
     /// Asks the master for the latest state of the tasks that are known, and then of those that only the master knows.
     pub fn reconcile(&mut self) {
         self.new_agents_since = None;
+        self.reconciled_at.get_or_insert(self.now);
         let tasks: Vec<&Task> = self.tasks.values().collect();
         ask_for_tasks(&mut self.effects, &tasks);
         self.effects.calls.push(Call::reconcile(Vec::new()));

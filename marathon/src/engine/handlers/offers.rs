@@ -2,24 +2,26 @@
 
 use std::sync::Arc;
 
-use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
 
 use super::announce::Condition;
+use super::reserved_offers::{Reserved, reserved_in};
 use crate::engine::effects::Key;
-use crate::engine::scheduling::matcher::{Demand, Supply};
+use crate::engine::scheduling::matcher::{Demand, Share, Supply};
 use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::scheduling::queue::{Reason, Reasons};
 use crate::engine::scheduling::spread::Spread;
-use crate::engine::scheduling::task_info::task_info;
+use crate::engine::scheduling::task_info::{Launch, task_info};
 use crate::engine::state::State;
 use crate::engine::tasks::health::Health;
 use crate::engine::tasks::place::{self, Place};
 use crate::engine::tasks::ports;
 use crate::engine::tasks::readiness;
 use crate::engine::tasks::task::Task;
-use crate::mesos::{Call, Filters, Offer, TaskInfo};
+use crate::engine::tasks::volume::VolumeId;
+use crate::mesos::{Call, Filters, Offer, Operations};
 
 /// How many tasks one offer gets at most. What is left of it is offered again at once.
 const TASKS_PER_OFFER: usize = 100;
@@ -28,20 +30,38 @@ const LAUNCH_BUDGET_BYTES: usize = 8 << 20;
 /// For how many seconds an agent is not offered again, unless there are new tasks.
 const DECLINE_SECONDS: u32 = 120;
 
-/// An offer with the tasks that it gets.
-struct Candidate {
-    offer: Arc<Offer>,
-    place: Shared<Place>,
-    supply: Supply,
-    is_in_maintenance: bool,
-    launched: Vec<TaskInfo>,
+/// An offer with what is done with it.
+pub(super) struct Candidate {
+    pub offer: Arc<Offer>,
+    pub place: Shared<Place>,
+    pub supply: Supply,
+    pub is_in_maintenance: bool,
+    pub operations: Operations,
+}
+
+impl Candidate {
+    /// A task of an app on this offer's agent.
+    pub fn task(&self, app: &App, id: String) -> Task {
+        Task {
+            id,
+            app: app.id.clone(),
+            version: app.version.clone(),
+            slave: self.offer.agent_id.value.clone(),
+            host: self.offer.hostname.clone(),
+            attributes: self.place.clone(),
+            role: Some(self.offer.role())
+                .filter(|role| *role != ANY_ROLE)
+                .map(str::to_owned),
+            ..Task::default()
+        }
+    }
 }
 
 /// An app that needs tasks.
 struct Seeker<'a> {
     app: &'a App,
     missing: usize,
-    demand: Demand,
+    demand: Demand<'a>,
     spread: Spread<'a>,
     /// The offers that it may still use, by their indexes, and why it has not used each the last time. Before its first turn, all.
     open: Option<Vec<(usize, Reasons)>>,
@@ -52,19 +72,35 @@ impl State {
     /// tasks are spread and no app takes everything.
     pub(in crate::engine) fn use_offers(&mut self, offers: Vec<Offer>) {
         let mut candidates: Vec<Candidate> = offers.into_iter().map(|offer| self.candidate(offer)).collect();
-        let waiting = self
+        let reserved: Vec<Reserved> = candidates.iter().map(|it| reserved_in(&it.offer)).collect();
+        for (candidate, reserved) in candidates.iter().zip(&reserved) {
+            self.note_reservations(candidate, reserved);
+        }
+        // Otherwise, tasks could be launched that are no longer missing.
+        self.settle();
+        for (candidate, reserved) in candidates.iter_mut().zip(&reserved) {
+            self.use_reservations(candidate, reserved);
+        }
+        let waiting: Vec<Shared<App>> = self
             .short
-            .iter()
-            .filter(|(id, _)| !self.backoff.delays(id, self.now));
-        let waiting = waiting.filter_map(|(id, missing)| Some((self.present(id)?.clone(), *missing)));
-        let waiting: Vec<(Shared<App>, usize)> = waiting.collect();
+            .keys()
+            .filter_map(|id| self.launchable(id).cloned())
+            .collect();
         // Most apps are done after their first turn, and need not be kept.
         let mut seekers = Vec::new();
-        for (app, missing) in &waiting {
+        for app in &waiting {
+            let missing = self.missing_instances(app, self.missing_tasks(&app.id));
+            if missing == 0 {
+                self.decline_for_volumes(app, &candidates, &reserved);
+                continue;
+            }
+            if app.is_resident() && !self.can_reserve(app) {
+                continue;
+            }
             let mut seeker = Seeker {
                 app,
-                missing: *missing,
-                demand: Demand::of(app),
+                missing,
+                demand: Demand::of_instance(app),
                 spread: self.spread(app),
                 open: None,
             };
@@ -77,12 +113,17 @@ impl State {
         }
 
         let mut unused = Vec::new();
-        for Candidate { offer, launched, .. } in candidates {
-            if launched.is_empty() {
+        for Candidate {
+            offer, operations, ..
+        } in candidates
+        {
+            if operations.is_empty() {
                 unused.push(offer.id.clone());
             } else {
                 self.effects.accepted_offers += 1;
-                self.effects.calls.push(Call::launch(offer.id.clone(), launched));
+                self.effects
+                    .calls
+                    .push(Call::accept(offer.id.clone(), operations));
             }
         }
         if !unused.is_empty() {
@@ -103,7 +144,7 @@ impl State {
             place: place::of_offer(&offer).into(),
             supply: Supply::of(&offer),
             is_in_maintenance: offer.is_in_maintenance(now),
-            launched: Vec::new(),
+            operations: Operations::default(),
             offer: Arc::new(offer),
         }
     }
@@ -111,6 +152,9 @@ impl State {
     /// Where an app's tasks are for its constraints. Those that are being replaced do not count: otherwise an app with
     /// a task on each agent that it may use could never be changed (`ResourceMatcher.scala`).
     fn spread<'a>(&self, app: &'a App) -> Spread<'a> {
+        if app.is_resident() {
+            return self.resident_spread(app);
+        }
         let mut spread = Spread::new(app);
         if app.constraints.is_empty() {
             return spread;
@@ -126,6 +170,18 @@ impl State {
         spread
     }
 
+    /// The definition of an app that is missing tasks, unless no task may be launched now.
+    pub(super) fn launchable(&self, id: &str) -> Option<&Shared<App>> {
+        let is_due = self.missing_tasks(id) > 0 && !self.backoff.delays(id, self.now);
+        self.present(id)
+            .filter(|app| is_due && self.secrets.of(app).is_ok())
+    }
+
+    /// Whether one more instance can get resources of an offer.
+    pub(super) fn has_room(&self, candidate: &Candidate) -> bool {
+        self.can_launch() && candidate.operations.instances() < TASKS_PER_OFFER
+    }
+
     fn can_launch(&self) -> bool {
         self.effects.launch_bytes < LAUNCH_BUDGET_BYTES
     }
@@ -134,6 +190,7 @@ impl State {
     fn take_turn(&mut self, seeker: &mut Seeker<'_>, candidates: &mut [Candidate]) -> bool {
         let all = || {
             (0..candidates.len())
+                .filter(|index| candidates[*index].offer.role() == seeker.app.role)
                 .map(|index| (index, Reasons::default()))
                 .collect()
         };
@@ -142,13 +199,13 @@ impl State {
         let (mut open, mut closed) = (Vec::new(), Vec::new());
         for (index, before) in offers {
             let candidate = &mut candidates[index];
-            if seeker.missing == 0 || !self.can_launch() || candidate.launched.len() == TASKS_PER_OFFER {
+            if seeker.missing == 0 || !self.has_room(candidate) {
                 closed.extend((!is_first).then_some((index, before)));
                 continue;
             }
             let reasons = mismatch(seeker, candidate);
             if reasons.is_empty() {
-                self.launch(seeker, candidate);
+                self.place(seeker, candidate);
             }
             // An offer only shrinks. Only a constraint can allow later what it does not allow now.
             if reasons.is_empty()
@@ -172,33 +229,54 @@ impl State {
         goes_on
     }
 
-    fn launch(&mut self, seeker: &mut Seeker<'_>, candidate: &mut Candidate) {
+    /// Gives an app a new instance on an offer that it fits.
+    fn place(&mut self, seeker: &mut Seeker<'_>, candidate: &mut Candidate) {
         let app = seeker.app;
-        let ports = candidate.supply.take(&seeker.demand, &mut self.random);
-        let id = self.scheduled.get_mut(&app.id).and_then(Vec::pop);
-        let task = Task {
-            id: id.unwrap_or_else(|| self.new_instance(app)),
-            app: app.id.clone(),
-            version: app.version.clone(),
-            slave: candidate.offer.agent_id.value.clone(),
-            host: candidate.offer.hostname.clone(),
-            attributes: candidate.place.clone(),
-            endpoints: ports::endpoints(app, &ports),
-            ports,
-            checks: app.health_checks.clone(),
-            health: vec![Health::pending(); app.health_checks.len()],
-            readiness: readiness::checked_port(app).map(|_| Box::default()),
-            staged_at: self.now,
-            ..Task::default()
-        };
-        let info = task_info(app, &task);
-        self.effects.launch_bytes += serde_json::to_vec(&info).map_or(0, |text| text.len());
-        candidate.launched.push(info);
+        if app.is_resident() {
+            self.reserve(app, &seeker.demand, candidate);
+        } else {
+            let share = candidate.supply.take(&seeker.demand, &mut self.random);
+            let id = self.scheduled.get_mut(&app.id).and_then(Vec::pop);
+            let id = id.unwrap_or_else(|| self.new_instance(app));
+            self.launch(app, id, Vec::new(), share, candidate);
+        }
         seeker.missing -= 1;
         seeker.spread.add(&candidate.place);
         if seeker.spread.can_relent() {
             self.wants_offers.insert(app.id.clone());
         }
+    }
+
+    /// Launches a task of an app that is [`Self::launchable`].
+    pub(super) fn launch(
+        &mut self,
+        app: &App,
+        id: String,
+        volumes: Vec<VolumeId>,
+        share: Share,
+        candidate: &mut Candidate,
+    ) {
+        let Ok(secrets) = self.secrets.of(app) else {
+            return;
+        };
+        let task = Task {
+            volumes,
+            endpoints: ports::endpoints(app, &share.ports),
+            ports: share.ports,
+            checks: app.health_checks.clone(),
+            health: vec![Health::pending(); app.health_checks.len()],
+            readiness: readiness::checked_port(app).map(|_| Box::default()),
+            staged_at: self.now,
+            ..candidate.task(app, id)
+        };
+        let launch = Launch {
+            resources: share.resources,
+            secrets,
+            is_role_enforced: self.is_role_enforced(&app.id),
+        };
+        let info = task_info(app, &task, launch);
+        self.effects.launch_bytes += serde_json::to_vec(&info).map_or(0, |text| text.len());
+        candidate.operations.launch.push(info);
         self.effects.announce(&task, Condition::Provisioned);
         self.effects.changed.insert(Key::Tasks(app.id.clone()));
         self.touched.insert(app.id.clone());
@@ -208,7 +286,9 @@ impl State {
 
 /// Why the next task of an app does not fit an offer.
 fn mismatch(seeker: &Seeker<'_>, candidate: &Candidate) -> Reasons {
-    if !seeker.spread.allows(&candidate.place) {
+    if !candidate.supply.has_role(&seeker.demand) {
+        Reason::UnfulfilledRole.into()
+    } else if !seeker.spread.allows(&candidate.place) {
         Reason::UnfulfilledConstraint.into()
     } else if candidate.is_in_maintenance {
         Reason::AgentMaintenance.into()

@@ -26,7 +26,7 @@ impl State {
         let last: Option<Timestamp> = self.version().parse().ok();
         let next = last.map_or(self.now, |last| last + Duration::from_millis(1));
         let version = next.max(self.now).to_string();
-        let mut draft = Draft::new(&self.groups, &self.apps);
+        let mut draft = Draft::new(&self.groups, &self.apps, self.policy());
         change(&mut draft)?;
         draft.complete(&version, &self.service_ports)?;
         Ok(Deployment::plan(draft, version, &self.deployments)?)
@@ -45,6 +45,9 @@ impl State {
         let locking: BTreeSet<String> = locking.map(|other| other.id.clone()).collect();
         if !locking.is_empty() && !force {
             return Err(locked(&locking));
+        }
+        if !force {
+            check_resident_roles(&deployment)?;
         }
         for id in locking {
             self.give_up(&id);
@@ -108,10 +111,33 @@ impl State {
             // It may no longer fail.
             self.backoff.reset(id);
         }
+        if new.is_none() {
+            self.release_app(id);
+        }
         if new.is_none() && self.failures.remove(id).is_some() {
             self.effects.changed.insert(Key::Tasks(id.to_owned()));
         }
     }
+}
+
+/// Reservations keep their roles, which a client has to confirm (`RoleSettings.scala`).
+fn check_resident_roles(deployment: &Deployment) -> Result<(), ApiError> {
+    for (id, new) in deployment.target.apps.iter().filter(|(_, app)| app.is_resident()) {
+        if let Some(old) = deployment
+            .original
+            .apps
+            .get(id)
+            .filter(|old| old.role != new.role)
+        {
+            let error = format!(
+                "the instances of {id} would keep the role {} with their volumes, and only new ones would get the role {}. To accept \
+                 that, repeat the request with ?force=true",
+                old.role, new.role
+            );
+            return Err(ApiError::invalid("/role", &error));
+        }
+    }
+    Ok(())
 }
 
 pub fn unknown_deployment(id: &str) -> ApiError {

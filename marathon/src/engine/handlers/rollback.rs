@@ -91,6 +91,7 @@ impl Draft<'_> {
         self.remove_group(id);
         for (id, group) in earlier.groups {
             self.set_dependencies(&id, group.dependencies);
+            self.enforce_role(&id, group.enforce_role);
         }
         for app in earlier.apps.into_values() {
             self.restore_app(app);
@@ -117,6 +118,9 @@ impl Draft<'_> {
             match target.groups.get(id) {
                 Some(new) if !self.has_group(id) || new.dependencies == old.dependencies => {}
                 new => self.revert_dependencies(id, Some(old), new),
+            }
+            if (target.groups.get(id)).is_none_or(|new| new.enforce_role != old.enforce_role) {
+                self.enforce_role(id, old.enforce_role);
             }
         }
         // Inner groups come first, so that those around them are empty then.

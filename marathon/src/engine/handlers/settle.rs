@@ -43,6 +43,7 @@ impl State {
                 self.give_up_unreachable();
             }
             self.reconcile_new_agents();
+            self.expire_reservations(registered_at);
         }
         if self.reviewed_at.is_none_or(|at| now.since(at) >= REVIEW_INTERVAL) {
             self.reviewed_at = Some(now);
@@ -72,8 +73,10 @@ impl State {
         }
     }
 
-    /// Kills a task and forgets it at once, so that a new instance takes its place.
+    /// Kills a task and forgets it at once, so that a new instance takes its place. Its persistent volumes are destroyed, also if it has
+    /// ended before.
     pub fn wipe_task(&mut self, id: &str) {
+        self.release_task(id);
         self.kill_task(id);
         if let Some(task) = self.tasks.remove(id) {
             self.effects.changed.insert(Key::Tasks(task.app.clone()));
@@ -94,6 +97,7 @@ impl State {
             for task in &plan.kill {
                 self.kill_task(task);
             }
+            self.review_reservations(&id, plan.launch);
             self.schedule(&id, plan.launch);
             self.advance_deployment(&id);
         }
@@ -134,6 +138,13 @@ impl State {
         if self.is_paused(id) {
             return plan::keep_tasks(Some(app), app, &tasks);
         }
+        if self.replaces(id)
+            && let Some(plan) = self
+                .obstacle(app)
+                .and_then(|_| plan::postpone_upgrade(app, &tasks))
+        {
+            return plan;
+        }
         let outdated = if !self.replaces(id) {
             Outdated::Keep
         } else if self.is_subscribed() && self.queue.starved_for(id, self.now) >= STARVATION {
@@ -157,6 +168,7 @@ impl State {
         }
         self.queue.begin(id, self.now);
         let mut scheduled = self.scheduled.remove(id).unwrap_or_default();
+        let count = self.missing_instances(&app, count);
         scheduled.truncate(count);
         while scheduled.len() < count.min(MAX_ANNOUNCED) {
             scheduled.insert(0, self.new_instance(&app));
@@ -183,7 +195,7 @@ impl State {
         }
         let before = self.wants_offers.len();
         self.wants_offers.retain(|app| self.backoff.delays(app, now));
-        if self.wants_offers.len() < before {
+        if std::mem::take(&mut self.wants_all_offers) || self.wants_offers.len() < before {
             self.revived_at = Some(now);
             self.effects.calls.push(Call::Revive);
         }

@@ -42,6 +42,7 @@ impl State {
             (None, TaskState::Staging | TaskState::Starting | TaskState::Running) => {
                 tracing::warn!("killing the unknown task {}", status.task_id.value);
                 self.effects.calls.push(Call::Kill { kill: reference() });
+                self.note_unknown_task(&status.task_id.value);
             }
             (None, _) => {}
         }
@@ -110,6 +111,7 @@ impl State {
     /// Forgets a task that has ended. If it has ended by itself, the next launch is delayed, and a failure is kept to show it with the app.
     fn end_task(&mut self, mut task: Task, status: &TaskStatus) {
         self.tasks.remove(&task.id);
+        self.note_end(&task, status.state);
         note_addresses(&mut task, status);
         self.effects.announce_status(&task, status.state, &status.message);
         self.effects.announce(&task, status.state.into());
@@ -139,7 +141,7 @@ impl State {
             if !is_lost && !was_killed {
                 self.backoff.increase(&app, self.now);
             }
-            if !task.is_inactive {
+            if !task.is_inactive && task.volumes.is_empty() {
                 self.scheduled
                     .entry(app.id.clone())
                     .or_default()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::EnvValue;
 use regex::Regex;
 
 use crate::engine::tasks::ports::Assigned;
@@ -14,14 +15,22 @@ const MAX_LABEL_LENGTH: usize = 512;
 /// What becomes one `_` in a variable's name.
 static SPECIAL: LazyLock<Regex> = LazyLock::new(|| Regex::new("[^A-Za-z0-9_]+").expect("a pattern"));
 
-/// Variables of the app override Marathon's own.
-pub fn environment(app: &App, task: &Task, ports: &[Assigned<'_>]) -> BTreeMap<String, String> {
+/// Variables of the app override Marathon's own. Those with secrets are left out.
+pub fn environment(
+    app: &App,
+    task: &Task,
+    ports: &[Assigned<'_>],
+    is_role_enforced: bool,
+) -> BTreeMap<String, String> {
     let mut env = BTreeMap::new();
     let mut set = |name: &str, value: &str| env.insert(name.to_owned(), value.to_owned());
     set("MESOS_TASK_ID", &task.id);
     set("MARATHON_APP_ID", &app.id);
     set("MARATHON_APP_VERSION", &app.version);
-    set("MARATHON_APP_ENFORCE_GROUP_ROLE", "FALSE");
+    set(
+        "MARATHON_APP_ENFORCE_GROUP_ROLE",
+        if is_role_enforced { "TRUE" } else { "FALSE" },
+    );
     set("HOST", &task.host);
     // Scala always writes a decimal point.
     set("MARATHON_APP_RESOURCE_CPUS", &format!("{:?}", app.cpus));
@@ -63,7 +72,12 @@ pub fn environment(app: &App, task: &Task, ports: &[Assigned<'_>]) -> BTreeMap<S
         set("PORT", first);
         set("PORTS", &numbers.join(","));
     }
-    env.extend(app.env.clone());
+    for (name, value) in &app.env {
+        match value {
+            EnvValue::Text(text) => env.insert(name.clone(), text.clone()),
+            EnvValue::Secret { .. } => env.remove(name),
+        };
+    }
     env
 }
 

@@ -1,140 +1,184 @@
 //! Whether a task fits what is left of an offer.
 
-use mesoscloud_marathon_api::app::App;
-use rand::RngExt as _;
+use mesoscloud_marathon_api::app::{ANY_ROLE, App};
+use mesoscloud_marathon_api::definition::{DiskKind, PersistentVolume};
 use rand::rngs::StdRng;
 
+use super::disks::{Disks, size_of};
+use super::pool::{Pool, SCALARS};
 use super::queue::{Reason, Reasons};
-use crate::mesos::{Amount, Offer};
+use crate::mesos::{Amount, Offer, Owner, Portion, Resource};
 
-const RESOURCES: [(&str, Reason); 3] = [
-    ("cpus", Reason::InsufficientCpus),
-    ("mem", Reason::InsufficientMemory),
-    ("disk", Reason::InsufficientDisk),
+const SHORTAGES: [Reason; SCALARS.len()] = [
+    Reason::InsufficientCpus,
+    Reason::InsufficientMemory,
+    Reason::InsufficientDisk,
 ];
+/// Where the root disk is among the [`SCALARS`].
+const DISK: usize = 2;
 
-/// What each task of an app needs.
-pub struct Demand {
-    amounts: [Amount; 3],
+/// What each task of an app needs, or each of its reservations.
+pub struct Demand<'a> {
+    amounts: [Amount; SCALARS.len()],
     /// The host ports as they are declared. 0 is any.
     ports: Vec<u16>,
     /// Those that are not 0, each once: one port can be declared for TCP and for UDP.
     fixed_ports: Vec<u16>,
     port_count: usize,
+    accepts_unreserved: bool,
+    accepts_reserved: bool,
+    /// The volumes that do not exist yet, and how much of the root disk they need.
+    volumes: Vec<&'a PersistentVolume>,
+    volume_space: Amount,
 }
 
-impl Demand {
-    pub fn of(app: &App) -> Self {
+impl<'a> Demand<'a> {
+    pub fn of(app: &'a App) -> Self {
         let ports = app.host_ports();
         let (mut fixed_ports, any): (Vec<u16>, Vec<u16>) = ports.iter().partition(|port| **port != 0);
         fixed_ports.sort_unstable();
         fixed_ports.dedup();
+        let accepts = |role: &str| {
+            let accepted = app.accepted_resource_roles.as_ref();
+            // Earlier releases stored empty lists.
+            accepted.is_none_or(|roles| roles.is_empty() || roles.iter().any(|it| it == role))
+        };
         Self {
             amounts: [app.cpus, app.mem, app.disk].map(Amount::from),
             port_count: fixed_ports.len() + any.len(),
             ports,
             fixed_ports,
+            accepts_unreserved: accepts(ANY_ROLE),
+            // Only what is not reserved can be reserved for an instance.
+            accepts_reserved: accepts(&app.role) && !app.is_resident(),
+            volumes: Vec::new(),
+            volume_space: Amount(0),
+        }
+    }
+
+    /// What a new instance needs: the resources of its task, and the space for its persistent volumes.
+    pub fn of_instance(app: &'a App) -> Self {
+        let volumes: Vec<_> = app.persistent_volumes().map(|(_, volume)| volume).collect();
+        let on_root = volumes.iter().filter(|volume| volume.kind == DiskKind::Root);
+        Self {
+            volume_space: Amount(on_root.map(|volume| size_of(volume).0).sum()),
+            volumes,
+            ..Self::of(app)
+        }
+    }
+
+    fn accepts(&self, pool: &Pool) -> bool {
+        match pool.owner.role {
+            Some(_) => self.accepts_reserved || pool.is_of_instance,
+            None => self.accepts_unreserved,
         }
     }
 }
 
-/// What no task has been given yet of an offer.
+/// What a task is given.
+#[derive(Default)]
+pub struct Share {
+    /// Its host ports, in the order in which they are declared.
+    pub ports: Vec<u16>,
+    pub resources: Vec<Portion>,
+}
+
+/// What no task has been given yet of an offer, without the reservations of instances.
 pub struct Supply {
-    amounts: [Amount; 3],
-    /// The first and the last port of each range.
-    ports: Vec<(u16, u16)>,
-    port_count: usize,
+    /// In the order in which they are used: reserved resources first, because nobody else can use them.
+    pools: Vec<Pool>,
+    disks: Disks,
 }
 
 impl Supply {
     pub fn of(offer: &Offer) -> Self {
-        // Persistent volumes and mounted disks are not for everybody.
-        let named = |name: &'static str| {
-            offer
-                .resources
-                .iter()
-                .filter(move |it| it.name == name && it.disk.is_none())
-        };
-        let amount = |(name, _)| {
-            Amount::from(
-                named(name)
-                    .filter_map(|it| it.scalar)
-                    .map(|it| it.value)
-                    .sum::<f64>(),
-            )
-        };
-        let ranges = named("ports")
-            .filter_map(|it| it.ranges.as_ref())
-            .flat_map(|it| &it.range);
-        let ranges = ranges.filter_map(|range| {
-            let (first, last) = (
-                u16::try_from(range.begin.max(1)).ok()?,
-                u16::try_from(range.end).unwrap_or(u16::MAX),
-            );
-            (first <= last).then_some((first, last))
-        });
-        let ports: Vec<(u16, u16)> = ranges.collect();
         Self {
-            amounts: RESOURCES.map(amount),
-            port_count: ports
-                .iter()
-                .map(|(first, last)| usize::from(last - first) + 1)
-                .sum(),
-            ports,
+            pools: Pool::of(offer.resources.iter().filter(|it| it.instance().is_none())),
+            disks: Disks::of(offer),
         }
     }
 
+    /// Whether the offer has had any resources of the roles that a task accepts.
+    pub fn has_role(&self, demand: &Demand<'_>) -> bool {
+        self.pools.iter().any(|pool| demand.accepts(pool))
+    }
+
     /// What is missing for a task.
-    pub fn lacks(&self, demand: &Demand) -> Reasons {
+    pub fn lacks(&self, demand: &Demand<'_>) -> Reasons {
+        let pools = || self.pools.iter().filter(|pool| demand.accepts(pool));
         let mut reasons = Reasons::default();
-        for ((wanted, offered), (_, reason)) in demand.amounts.iter().zip(&self.amounts).zip(RESOURCES) {
-            if wanted > offered {
+        for (index, (wanted, reason)) in demand.amounts.iter().zip(SHORTAGES).enumerate() {
+            let wanted = wanted
+                .0
+                .saturating_add(if index == DISK { demand.volume_space.0 } else { 0 });
+            if wanted > pools().fold(0, |sum: u64, pool| sum.saturating_add(pool.amounts[index].0)) {
                 reasons.insert(reason);
             }
         }
-        if demand.port_count > self.port_count
-            || demand
-                .fixed_ports
-                .iter()
-                .any(|port| self.range_of(*port).is_none())
+        if !self.disks.fit(&demand.volumes) {
+            reasons.insert(Reason::InsufficientDisk);
+        }
+        let is_free = |port: &u16| pools().any(|pool| pool.has_port(*port));
+        if demand.port_count > pools().map(|pool| pool.port_count).sum()
+            || !demand.fixed_ports.iter().all(is_free)
         {
             reasons.insert(Reason::InsufficientPorts);
         }
         reasons
     }
 
-    /// Takes what a task needs, of which nothing is missing. Returns its host ports.
-    pub fn take(&mut self, demand: &Demand, random: &mut StdRng) -> Vec<u16> {
-        for (offered, wanted) in self.amounts.iter_mut().zip(demand.amounts) {
-            offered.0 -= wanted.0;
+    /// Takes what a task needs, of which nothing is missing.
+    pub fn take(&mut self, demand: &Demand<'_>, random: &mut StdRng) -> Share {
+        let mut share = Share {
+            ports: demand.ports.clone(),
+            resources: Vec::new(),
+        };
+        let mut amounts = demand.amounts;
+        for pool in self.pools.iter_mut().filter(|pool| demand.accepts(pool)) {
+            for ((offered, wanted), name) in pool.amounts.iter_mut().zip(&mut amounts).zip(SCALARS) {
+                let taken = (*offered).min(*wanted);
+                (offered.0, wanted.0) = (offered.0 - taken.0, wanted.0 - taken.0);
+                share.resources.extend(Portion::scalar(name, taken, &pool.owner));
+            }
+            // The fixed ones first, so that they are not taken for others.
+            let mut ports = demand.fixed_ports.clone();
+            ports.retain(|port| pool.take_port(*port));
+            for port in share.ports.iter_mut().filter(|port| **port == 0) {
+                let Some(taken) = pool.take_any_port(random) else {
+                    break;
+                };
+                *port = taken;
+                ports.push(taken);
+            }
+            share.resources.extend(Portion::ports(&ports, &pool.owner));
         }
-        // The fixed ones first, so that they are not taken for others.
-        for port in &demand.fixed_ports {
-            self.remove_port(*port);
-        }
-        let mut ports = demand.ports.clone();
-        for port in ports.iter_mut().filter(|port| **port == 0) {
-            // At random, so that clients of a task that has just ended do not reach another one.
-            let (first, last) = self.ports[random.random_range(0..self.ports.len())];
-            *port = random.random_range(first..=last);
-            self.remove_port(*port);
-        }
-        ports
+        share
     }
 
-    fn range_of(&self, port: u16) -> Option<usize> {
-        self.ports
-            .iter()
-            .position(|(first, last)| (*first..=*last).contains(&port))
+    /// Takes the space for the volumes of a new instance, of which nothing is missing. Returns that of each volume, as the `owner`'s.
+    pub fn take_volumes(&mut self, demand: &Demand<'_>, owner: &Owner) -> Vec<Portion> {
+        for pool in self.pools.iter_mut().filter(|pool| pool.owner.role.is_none()) {
+            pool.amounts[DISK].0 -= demand.volume_space.0;
+        }
+        self.disks.take(&demand.volumes, owner)
     }
 
-    fn remove_port(&mut self, port: u16) {
-        if let Some(index) = self.range_of(port) {
-            let (first, last) = self.ports.swap_remove(index);
-            self.ports.extend((first < port).then(|| (first, port - 1)));
-            self.ports.extend((port < last).then(|| (port + 1, last)));
-            self.port_count -= 1;
-        }
+    /// Takes what a task needs from the resources of its reservation, with its volumes. Unreserved resources make up for what somebody
+    /// has taken from the reservation.
+    pub fn take_reserved(
+        &mut self,
+        demand: &Demand<'_>,
+        reserved: &[Resource],
+        random: &mut StdRng,
+    ) -> Result<Share, Reasons> {
+        self.pools.splice(..0, Pool::of(reserved.iter()));
+        let reasons = self.lacks(demand);
+        let share = reasons.is_empty().then(|| self.take(demand, random));
+        self.pools.retain(|pool| !pool.is_of_instance);
+        let mut share = share.ok_or(reasons)?;
+        let volumes = reserved.iter().filter(|it| it.persistence_id().is_some());
+        share.resources.extend(volumes.filter_map(Portion::whole));
+        Ok(share)
     }
 }
 
@@ -154,49 +198,45 @@ mod tests {
         Supply::of(&serde_json::from_value(offer).unwrap())
     }
 
-    fn demand(cpus: f64, disk: f64, ports: &[u16]) -> Demand {
+    fn app(cpus: f64, disk: f64, ports: &[u16]) -> App {
         let ports: Vec<_> = ports.iter().map(|port| json!({"port": port})).collect();
         let app =
             json!({"cpus": cpus, "mem": 1, "disk": disk, "requirePorts": true, "portDefinitions": ports});
-        Demand::of(&serde_json::from_value(app).unwrap())
+        serde_json::from_value(app).unwrap()
     }
 
     #[test]
     fn an_offer_is_used_until_something_is_missing() {
         use Reason::{InsufficientCpus, InsufficientDisk, InsufficientPorts};
-        for (ports, demand, fitting, missing) in [
-            ((31000, 31999), demand(0.1, 0.0, &[]), 3, vec![InsufficientCpus]),
+        for (ports, app, fitting, missing) in [
+            ((31000, 31999), app(0.1, 0.0, &[]), 3, vec![InsufficientCpus]),
             (
                 (31000, 31999),
-                demand(1e308, 1.0, &[]),
+                app(1e308, 1.0, &[]),
                 0,
                 vec![InsufficientCpus, InsufficientDisk],
             ),
-            (
-                (31000, 31999),
-                demand(0.1, 0.0001, &[]),
-                3,
-                vec![InsufficientCpus],
-            ),
+            ((31000, 31999), app(0.1, 0.0001, &[]), 3, vec![InsufficientCpus]),
             (
                 (31000, 31001),
-                demand(0.1, 0.0, &[0, 31000]),
+                app(0.1, 0.0, &[0, 31000]),
                 1,
                 vec![InsufficientPorts],
             ),
-            ((53, 53), demand(0.1, 0.0, &[53, 53]), 1, vec![InsufficientPorts]),
+            ((53, 53), app(0.1, 0.0, &[53, 53]), 1, vec![InsufficientPorts]),
             (
                 (65530, u64::MAX),
-                demand(0.001, 0.0, &[0, 0]),
+                app(0.001, 0.0, &[0, 0]),
                 3,
                 vec![InsufficientPorts],
             ),
-            ((0, 2), demand(0.001, 0.0, &[0]), 2, vec![InsufficientPorts]),
+            ((0, 2), app(0.001, 0.0, &[0]), 2, vec![InsufficientPorts]),
         ] {
             let (mut supply, mut random) = (supply(ports.0, ports.1), StdRng::seed_from_u64(1));
+            let demand = Demand::of(&app);
             let (mut count, mut given) = (0, Vec::new());
             while supply.lacks(&demand).is_empty() {
-                given.extend(supply.take(&demand, &mut random));
+                given.extend(supply.take(&demand, &mut random).ports);
                 count += 1;
             }
             assert_eq!(
@@ -208,5 +248,51 @@ mod tests {
             given.dedup();
             assert_eq!(given.len(), fitting * demand.port_count, "{given:?}");
         }
+    }
+
+    #[test]
+    fn reserved_resources_are_used_first_by_the_apps_that_accept_them() {
+        let cpus = |value: f64, role: &str| json!({"name": "cpus", "scalar": {"value": value}, "role": role});
+        let mut of_instance = cpus(8.0, "prod");
+        of_instance["reservation"] =
+            json!({"labels": {"labels": [{"key": "marathon_task_id", "value": "a"}]}});
+        let resources = [cpus(1.0, "*"), cpus(0.5, "prod"), of_instance];
+        let offer = json!({"id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "a", "resources": resources});
+        let offer = serde_json::from_value(offer).unwrap();
+        for (accepted, cpus, expected) in [
+            (json!(null), 0.2, json!([["prod", 0.2]])),
+            (json!(null), 1.5, json!([["prod", 0.5], [null, 1.0]])),
+            (json!(null), 1.6, json!(null)),
+            (json!(["*"]), 0.2, json!([[null, 0.2]])),
+            (json!(["*"]), 1.1, json!(null)),
+            (json!(["prod"]), 0.5, json!([["prod", 0.5]])),
+            (json!(["prod"]), 0.6, json!(null)),
+        ] {
+            let app = json!({"cpus": cpus, "mem": 0, "role": "prod", "acceptedResourceRoles": accepted});
+            let app = serde_json::from_value(app).unwrap();
+            let (mut supply, demand) = (Supply::of(&offer), Demand::of(&app));
+            let taken = supply.lacks(&demand).is_empty().then(|| {
+                let share = supply.take(&demand, &mut StdRng::seed_from_u64(1));
+                let portions = share.resources.iter().map(|it| json!(it));
+                portions
+                    .map(|it| json!([it["role"], it["scalar"]["value"]]))
+                    .collect::<Vec<_>>()
+            });
+            assert_eq!(json!(taken), expected, "{accepted} {cpus}");
+        }
+    }
+
+    #[test]
+    fn a_stored_app_cannot_make_a_launch_invalid() {
+        let app = App {
+            mem: 0.0,
+            ..app(0.1, 0.0001, &[53, 53])
+        };
+        let share = supply(53, 53).take(&Demand::of(&app), &mut StdRng::seed_from_u64(1));
+        let expected = json!([
+            {"name": "cpus", "type": "SCALAR", "scalar": {"value": 0.1}},
+            {"name": "ports", "type": "RANGES", "ranges": {"range": [{"begin": 53, "end": 53}]}},
+        ]);
+        assert_eq!(json!(share.resources), expected);
     }
 }

@@ -38,6 +38,10 @@ pub fn capacity(app: &App) -> (usize, usize) {
     let (instances, strategy) = (f64::from(app.instances), &app.upgrade_strategy);
     let minimum = (instances * strategy.minimum_health_capacity).ceil() as usize;
     let maximum = (instances * (1.0 + strategy.maximum_over_capacity)) as usize;
+    if app.is_resident() {
+        // A new task needs the volumes of an old one, so at least one instance is down.
+        return (minimum.min(maximum.saturating_sub(1)), maximum);
+    }
     // Otherwise no new task could start before an old one has ended, and no old one may end before a new one is ready.
     (minimum, maximum.max(minimum + 1))
 }
@@ -83,6 +87,14 @@ pub fn keep_tasks(before: Option<&App>, app: &App, tasks: &[&Task]) -> TaskPlan 
         kill: Vec::new(),
         launch: usize::try_from(wanted).unwrap_or(0).saturating_sub(tasks.len()),
     }
+}
+
+/// The plan for an upgrade whose new tasks cannot be launched anywhere: no old task goes before they can. `None` if no upgrade waits.
+pub fn postpone_upgrade(app: &App, tasks: &[&Task]) -> Option<TaskPlan> {
+    let new = tasks.iter().filter(|task| !is_outdated(app, task)).count();
+    let launch = usize::try_from(app.instances).unwrap_or(0).saturating_sub(new);
+    let kill = Vec::new();
+    (launch > 0 && new < tasks.len()).then_some(TaskPlan { kill, launch })
 }
 
 /// The plan for an app that was deleted.

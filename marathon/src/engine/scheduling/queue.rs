@@ -16,7 +16,9 @@ const MAX_REFUSED: usize = 100;
 /// Why an offer is not used, in the order in which that is decided. The names are the original's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
+    UnfulfilledRole,
     UnfulfilledConstraint,
+    NoCorrespondingReservationFound,
     AgentMaintenance,
     InsufficientCpus,
     InsufficientMemory,
@@ -48,12 +50,14 @@ impl From<Reason> for Reasons {
     }
 }
 
-/// All reasons of the original. Those without one here never occur, because there is only the role `*`, nothing is reserved,
-/// and nothing is scarce.
+/// All reasons of the original. Those without one here never occur, because no app uses GPUs.
 const REASONS: [(&str, Option<Reason>); 10] = [
-    ("UnfulfilledRole", None),
+    ("UnfulfilledRole", Some(Reason::UnfulfilledRole)),
     ("UnfulfilledConstraint", Some(Reason::UnfulfilledConstraint)),
-    ("NoCorrespondingReservationFound", None),
+    (
+        "NoCorrespondingReservationFound",
+        Some(Reason::NoCorrespondingReservationFound),
+    ),
     ("AgentMaintenance", Some(Reason::AgentMaintenance)),
     ("InsufficientCpus", Some(Reason::InsufficientCpus)),
     ("InsufficientMemory", Some(Reason::InsufficientMemory)),

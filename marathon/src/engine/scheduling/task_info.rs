@@ -4,24 +4,31 @@ use std::collections::BTreeMap;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::{
-    CheckProtocol, Container, ContainerKind, HealthCheck, IpProtocol, Limit, NetworkMode,
+    CheckProtocol, Container, ContainerKind, HealthCheck, IpProtocol, Limit,
 };
 
+use super::container_info::container_info;
 use super::environment::environment;
+use super::secrets::TaskSecrets;
 use crate::engine::tasks::ports::{self, Assigned};
 use crate::engine::tasks::task::Task;
 use crate::mesos::{
-    self, CheckTarget, CheckedPort, CommandInfo, ContainerInfo, DiscoveryInfo, DiscoveryPort, DiscoveryPorts,
-    DockerInfo, DockerNetwork, Empty, Environment, HealthCheckInfo, HttpTarget, Image, ImageName, KeyValue,
-    KillPolicy, Labels, MesosInfo, Nanoseconds, NetworkInfo, PortMappingInfo, ShellCommand, TaskInfo,
-    TaskResource, Uri, Variable, Visibility, VolumeInfo,
+    self, CheckTarget, CheckedPort, CommandInfo, DiscoveryInfo, DiscoveryPort, DiscoveryPorts, Environment,
+    HealthCheckInfo, HttpTarget, KillPolicy, Labels, Nanoseconds, Portion, ShellCommand, TaskInfo, Uri,
+    Variable, Visibility,
 };
 
-/// The name of the CNI network for `container/bridge` (`mesos_bridge_name`).
-const BRIDGE: &str = "mesos-bridge";
+/// What a task is launched with, besides its app's definition.
+#[derive(Default)]
+pub struct Launch<'a> {
+    pub resources: Vec<Portion>,
+    pub secrets: TaskSecrets<'a>,
+    /// Whether the app's top-level group enforces its role.
+    pub is_role_enforced: bool,
+}
 
 /// The `TaskInfo` of `task`, which belongs to `app`.
-pub fn task_info(app: &App, task: &Task) -> TaskInfo {
+pub fn task_info(app: &App, task: &Task, launch: Launch<'_>) -> TaskInfo {
     // `/shop/web` becomes `web.shop`.
     let name: Vec<&str> = app.id.trim_start_matches('/').rsplit('/').collect();
     let (name, ports) = (name.join("."), ports::assign(app, &task.ports));
@@ -30,8 +37,6 @@ pub fn task_info(app: &App, task: &Task) -> TaskInfo {
         .health_checks
         .iter()
         .find(|check| !check.is_made_by_marathon());
-    let amounts = [("cpus", app.cpus), ("mem", app.mem), ("disk", app.disk)].into_iter();
-    let amounts = amounts.filter_map(|(name, amount)| TaskResource::scalar(name, amount));
     let kill_policy = app.task_kill_grace_period_seconds.map(|seconds| {
         let nanoseconds = seconds
             .saturating_mul(1_000_000_000)
@@ -46,17 +51,19 @@ pub fn task_info(app: &App, task: &Task) -> TaskInfo {
         kind: ContainerKind::Mesos,
         ..Container::default()
     });
+    let mut command = command(app, task, &ports, launch.is_role_enforced);
+    launch.secrets.add_to(&mut command);
     TaskInfo {
         task_id: (&task.id).into(),
         agent_id: (&task.slave).into(),
-        resources: amounts.chain(TaskResource::ports(&task.ports)).collect(),
+        resources: launch.resources,
         limits: limits(app),
-        command: command(app, task, &ports),
+        command,
         container: app
             .container
             .as_ref()
             .or(terminal.as_ref())
-            .map(|it| container(app, it, task, &ports)),
+            .map(|it| container_info(app, it, task, &ports, launch.secrets.pull_config())),
         health_check: check.map(|check| health_check(check, &ports)),
         kill_policy,
         labels: (&app.labels).into(),
@@ -108,8 +115,8 @@ fn discovery(app: &App, ports: &[Assigned<'_>]) -> DiscoveryPorts {
     DiscoveryPorts { ports: shown }
 }
 
-fn command(app: &App, task: &Task, ports: &[Assigned<'_>]) -> CommandInfo {
-    let variables = environment(app, task, ports).into_iter();
+fn command(app: &App, task: &Task, ports: &[Assigned<'_>], is_role_enforced: bool) -> CommandInfo {
+    let variables = environment(app, task, ports, is_role_enforced).into_iter();
     let variables = variables.map(|(name, value)| Variable { name, value }).collect();
     let files = app.fetch.iter().map(|file| Uri {
         value: file.uri.clone(),
@@ -118,8 +125,8 @@ fn command(app: &App, task: &Task, ports: &[Assigned<'_>]) -> CommandInfo {
         cache: file.cache,
         output_file: file.dest_path.clone(),
     });
-    // Without a container, Mesos wants to know the program besides.
-    let program = app.args.first().filter(|_| app.container.is_none());
+    // Without an image, Mesos wants to know the program besides.
+    let program = app.args.first().filter(|_| app.docker().is_none());
     CommandInfo {
         shell: app.cmd.is_some(),
         value: app.cmd.as_ref().or(program).cloned(),
@@ -175,81 +182,6 @@ fn health_check(check: &HealthCheck, ports: &[Assigned<'_>]) -> HealthCheckInfo 
     }
 }
 
-/// The app's container in the words of Mesos.
-fn container(app: &App, container: &Container, task: &Task, ports: &[Assigned<'_>]) -> ContainerInfo {
-    let network = app.networks.first().filter(|_| !app.is_on_host_network());
-    let mapped = ports.iter().filter(|_| network.is_some());
-    let port_mappings = mapped.flat_map(|port| {
-        let protocols = port.port.protocol.names().iter();
-        protocols.filter_map(|protocol| {
-            Some(PortMappingInfo {
-                host_port: port.host?,
-                container_port: port.own,
-                protocol,
-            })
-        })
-    });
-    let port_mappings = port_mappings.collect();
-    let volumes = container.volumes.iter().map(|volume| VolumeInfo {
-        container_path: volume.container_path.clone(),
-        host_path: volume.host_path.clone(),
-        mode: volume.mode,
-    });
-    let mut info = ContainerInfo {
-        kind: container.kind,
-        volumes: volumes.collect(),
-        docker: None,
-        mesos: None,
-        network_infos: Vec::new(),
-        tty_info: None,
-    };
-    let name = network.and_then(|network| network.name.clone());
-    if container.kind == ContainerKind::Docker {
-        info.docker = container.docker.as_ref().map(|docker| {
-            let parameters = docker
-                .parameters
-                .iter()
-                .map(|it| (it.key.clone(), it.value.clone()));
-            let own = ("label".to_owned(), format!("MESOS_TASK_ID={}", task.id));
-            DockerInfo {
-                image: docker.image.clone(),
-                network: match network.map(|network| network.mode) {
-                    None | Some(NetworkMode::Host) => DockerNetwork::Host,
-                    Some(NetworkMode::Container) => DockerNetwork::User,
-                    Some(NetworkMode::Bridge) => DockerNetwork::Bridge,
-                },
-                port_mappings,
-                parameters: parameters
-                    .chain([own])
-                    .map(|(key, value)| KeyValue { key, value })
-                    .collect(),
-                privileged: docker.privileged,
-                force_pull_image: docker.force_pull_image,
-            }
-        });
-        info.network_infos.extend(name.map(|name| NetworkInfo {
-            name,
-            ..NetworkInfo::default()
-        }));
-    } else {
-        let image = container.docker.as_ref().map(|docker| Image::Docker {
-            docker: ImageName {
-                name: docker.image.clone(),
-            },
-            cached: !docker.force_pull_image,
-        });
-        info.mesos = Some(MesosInfo { image });
-        info.network_infos.extend(network.map(|network| NetworkInfo {
-            name: name.unwrap_or_else(|| BRIDGE.to_owned()),
-            ip_addresses: vec![Empty {}],
-            labels: Labels::unless_empty(&network.labels),
-            port_mappings,
-        }));
-        info.tty_info = (app.tty == Some(true)).then_some(Empty {});
-    }
-    info
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -267,7 +199,11 @@ mod tests {
         let ports = [31000, 31001];
         let task = json!({"id": "web.1", "app": "/web", "version": "", "slave": "S0", "host": "a", "attributes": {},
             "ports": ports[..app.host_ports().len()], "checks": [], "staged_at": "2016-04-01T12:00:00Z"});
-        json!(task_info(&app, &serde_json::from_value(task).unwrap()))
+        json!(task_info(
+            &app,
+            &serde_json::from_value(task).unwrap(),
+            Launch::default()
+        ))
     }
 
     #[test]
@@ -295,25 +231,6 @@ mod tests {
                 "{name}: {env:?}"
             );
         }
-    }
-
-    #[test]
-    fn a_stored_app_cannot_make_a_launch_invalid() {
-        let app = App {
-            cpus: 0.1,
-            mem: 0.0,
-            disk: 0.0001,
-            ..App::default()
-        };
-        let task = Task {
-            ports: vec![53, 53],
-            ..Task::default()
-        };
-        let expected = json!([
-            {"name": "cpus", "type": "SCALAR", "scalar": {"value": 0.1}},
-            {"name": "ports", "type": "RANGES", "ranges": {"range": [{"begin": 53, "end": 53}]}},
-        ]);
-        assert_eq!(json!(task_info(&app, &task).resources), expected);
     }
 
     #[test]

@@ -13,6 +13,7 @@ use crate::engine::apps::deployment::Deployment;
 use crate::engine::apps::tree::Group;
 use crate::engine::effects::Key;
 use crate::engine::state::State;
+use crate::engine::tasks::reservation::Reservation;
 use crate::engine::tasks::task::{Task, TaskFailure};
 
 /// A record, or its removal.
@@ -41,6 +42,8 @@ struct TasksRecord<T> {
     #[serde(default)]
     checks: BTreeMap<String, Shared<Vec<HealthCheck>>>,
     tasks: Vec<T>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    reservations: Vec<Reservation>,
     failure: Option<TaskFailure>,
 }
 
@@ -98,7 +101,8 @@ impl State {
             Key::Tasks(id) => {
                 let (tasks, failure) = (self.tasks_of(id), self.failures.get(id).cloned());
                 let app = id.clone();
-                let is_empty = tasks.is_empty() && failure.is_none();
+                let reservations: Vec<Reservation> = self.reservations.of(id).cloned().collect();
+                let is_empty = tasks.is_empty() && reservations.is_empty() && failure.is_none();
                 let checks = tasks.iter().filter(|task| !task.checks.is_empty());
                 let checks = checks
                     .map(|task| (task.version.clone(), task.checks.clone()))
@@ -108,6 +112,7 @@ impl State {
                         app,
                         checks,
                         tasks,
+                        reservations,
                         failure,
                     })
                 })
@@ -148,6 +153,9 @@ impl State {
                         task.checks = checks.clone();
                     }
                     self.tasks.insert(task);
+                }
+                for reservation in record.reservations {
+                    self.reservations.insert(reservation);
                 }
                 if let Some(failure) = record.failure {
                     self.failures.insert(record.app, failure);

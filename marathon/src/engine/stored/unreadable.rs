@@ -44,6 +44,7 @@ impl State {
                 Key::App(id) | Key::Tasks(id) => {
                     self.apps.remove(&id);
                     self.failures.remove(&id);
+                    self.reservations.remove_app(&id);
                     let tasks: Vec<String> = self.tasks.of(&id).map(|task| task.id.clone()).collect();
                     for task in tasks {
                         self.tasks.remove(&task);

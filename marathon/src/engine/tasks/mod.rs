@@ -1,4 +1,4 @@
-//! What is known of tasks: their place, their ports, their health and their readiness.
+//! What is known of tasks: their place, their ports, their volumes, their health and their readiness.
 
 pub(super) mod collection;
 pub mod health;
@@ -6,4 +6,6 @@ pub mod place;
 pub mod ports;
 pub mod probe;
 pub mod readiness;
+pub mod reservation;
 pub mod task;
+pub mod volume;

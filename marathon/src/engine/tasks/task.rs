@@ -1,6 +1,6 @@
 //! One task, as Marathon stores it in ZooKeeper and shows it in its API.
 
-use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::definition::HealthCheck;
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
@@ -12,6 +12,7 @@ use super::health::{Health, HealthView, Verdict};
 use super::place::Place;
 use super::ports::Endpoint;
 use super::readiness::Readiness;
+use super::volume::{VolumeId, VolumeView};
 use crate::mesos::{TaskRef, TaskState};
 
 /// Stands between an app's name and the rest of a task's id.
@@ -31,6 +32,12 @@ pub struct Task {
     /// The agent's `MESOS_HOSTNAME`.
     pub host: String,
     pub attributes: Shared<Place>,
+    /// The role to which its resources are allocated, unless that is `*`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
+    /// Its persistent volumes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub volumes: Vec<VolumeId>,
     /// Host ports.
     pub ports: Vec<u16>,
     /// Where each declared port is reached, if the container has an address of its own.
@@ -103,25 +110,28 @@ pub struct TaskFailure {
 }
 
 /// A task as the API shows it.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TaskView<'a> {
-    id: &'a str,
-    app_id: &'a str,
-    host: &'a str,
-    slave_id: &'a str,
-    state: TaskState,
-    ip_addresses: &'a [IpAddress],
-    ports: &'a [u16],
+    pub id: &'a str,
+    pub app_id: &'a str,
+    pub host: &'a str,
+    pub(super) slave_id: &'a str,
+    pub(super) state: TaskState,
+    pub(super) ip_addresses: &'a [IpAddress],
+    pub(super) ports: &'a [u16],
     /// Only `/v2/tasks` shows them.
     pub service_ports: Vec<u16>,
-    local_volumes: [(); 0],
-    role: &'a str,
-    staged_at: Timestamp,
+    pub(super) local_volumes: Vec<VolumeView<'a>>,
+    pub(super) role: &'a str,
+    /// This and the version are left out of a task that has ended.
     #[serde(skip_serializing_if = "Option::is_none")]
-    started_at: Option<Timestamp>,
-    version: &'a str,
-    health_check_results: Vec<HealthView<'a>>,
+    pub(super) staged_at: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) started_at: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) version: Option<&'a str>,
+    pub(super) health_check_results: Vec<HealthView<'a>>,
 }
 
 impl Task {
@@ -244,11 +254,11 @@ impl Task {
             ip_addresses: &self.ip_addresses,
             ports: &self.ports,
             service_ports: Vec::new(),
-            local_volumes: [],
-            role: "*",
-            staged_at: self.staged_at,
+            local_volumes: self.volumes.iter().map(|it| it.view(&self.app)).collect(),
+            role: self.role.as_deref().unwrap_or(ANY_ROLE),
+            staged_at: Some(self.staged_at),
             started_at: self.started_at,
-            version: &self.version,
+            version: Some(&self.version),
             health_check_results: results.collect(),
         }
     }

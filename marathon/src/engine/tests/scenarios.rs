@@ -14,6 +14,7 @@ fn marathon(apps: &Value) -> State {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
         announces_killing: true,
+        ..Rules::default()
     });
     let id = json!({"framework_id": {"value": "F"}});
     handle(&mut state, json!({"type": "SUBSCRIBED", "subscribed": id}));

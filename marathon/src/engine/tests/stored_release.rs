@@ -42,6 +42,7 @@ pub(in crate::engine) fn open(records: &Records) -> State {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
         announces_killing: false,
+        ..Rules::default()
     });
     for (name, record) in records {
         if let Err(error) = state.restore(name, record) {

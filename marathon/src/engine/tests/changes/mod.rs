@@ -26,6 +26,7 @@ fn new_state() -> State {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
         announces_killing: false,
+        ..Rules::default()
     })
 }
 

@@ -10,6 +10,8 @@ use super::world::World;
 use crate::engine::apps::draft::Draft;
 
 pub(super) const APPS: [&str; 4] = ["/a", "/b/c", "/b/d", "/e"];
+/// Those that have volumes if there is a role.
+pub(super) const RESIDENT_APPS: [&str; 2] = ["/a", "/b/d"];
 /// As many as there are agents.
 const MAX_INSTANCES: i32 = 4;
 
@@ -17,7 +19,7 @@ fn one_of(random: &mut StdRng, values: &Value) -> Value {
     values.as_array().unwrap().choose(random).unwrap().clone()
 }
 
-fn random_app(random: &mut StdRng, id: &str) -> App {
+pub(super) fn random_app(random: &mut StdRng, id: &str, role: &str) -> App {
     let constraints = json!([
         [],
         [["hostname", "UNIQUE"]],
@@ -49,7 +51,8 @@ fn random_app(random: &mut StdRng, id: &str) -> App {
         {"inactiveAfterSeconds": 6, "expungeAfterSeconds": 60},
     ]);
     let shares = json!([0, 0.3, 0.5, 1]);
-    let definition = json!({
+    let mut definition = json!({
+        "role": role,
         "cmd": format!("sleep {}", random.random_range(0..3)),
         "instances": random.random_range(0..=MAX_INSTANCES),
         "constraints": one_of(random, &constraints),
@@ -60,6 +63,12 @@ fn random_app(random: &mut StdRng, id: &str) -> App {
         "upgradeStrategy": {"minimumHealthCapacity": one_of(random, &shares), "maximumOverCapacity": one_of(random, &shares)},
         "dependencies": if id == "/b/d" { json!(["/a"]) } else { json!([]) },
     });
+    if role != "*" && RESIDENT_APPS.contains(&id) {
+        let volume = |path: &str, size: u32| json!({"containerPath": path, "mode": "RW", "persistent": {"size": size}});
+        definition["container"] = json!({"type": "MESOS", "volumes": [volume("data", 10), volume("log", 5)]});
+        definition["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
+        definition["unreachableStrategy"] = json!("disabled");
+    }
     App::read(None, Some(id), &definition).unwrap()
 }
 
@@ -92,7 +101,7 @@ impl World {
                 self.marathon.kill_task(&task.unwrap_or_default());
             }
             _ => {
-                let app = random_app(&mut self.random, id);
+                let app = random_app(&mut self.random, id, &self.marathon.policy().default_role);
                 self.change(force, |draft| draft.put_app(app).is_ok());
             }
         }

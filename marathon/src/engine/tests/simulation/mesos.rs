@@ -6,6 +6,8 @@ use std::time::Duration;
 use mesoscloud_marathon_api::time::Timestamp;
 use serde_json::{Value, json};
 
+use super::ledger::{Ledger, volume_of};
+
 /// Two in each of two racks.
 pub(super) const AGENTS: usize = 4;
 
@@ -18,6 +20,7 @@ struct Task {
     healthy: Option<bool>,
     /// Statuses that Marathon has not acknowledged. Only the first one is sent.
     updates: VecDeque<Value>,
+    volumes: Vec<String>,
 }
 
 impl Task {
@@ -28,6 +31,8 @@ impl Task {
 
 #[derive(Default)]
 struct Agent {
+    /// The number in its id.
+    number: usize,
     /// Whether the present master knows it. Otherwise the master waits for it.
     is_registered: bool,
     /// Whether the master has given it up.
@@ -44,33 +49,39 @@ pub(super) struct Mesos {
     /// Offers that are valid, and their agents.
     offers: BTreeMap<String, usize>,
     count: usize,
+    /// The role to which it makes offers.
+    role: String,
+    pub(super) ledger: Ledger,
 }
 
 fn id(value: &Value) -> &str {
     value["value"].as_str().unwrap()
 }
 
-fn agent_of(about: &Value) -> usize {
+fn number_of(about: &Value) -> usize {
     id(&about["agent_id"])[1..].parse().unwrap()
 }
 
 /// A status as the master makes it.
-fn status(agent: usize, task: &str, state: &str) -> Value {
-    json!({"task_id": {"value": task}, "agent_id": {"value": format!("S{agent}")}, "state": state, "source": "SOURCE_MASTER"})
+fn status(number: usize, task: &str, state: &str) -> Value {
+    json!({"task_id": {"value": task}, "agent_id": {"value": format!("S{number}")}, "state": state, "source": "SOURCE_MASTER"})
 }
 
 impl Mesos {
-    pub(super) fn new() -> Self {
-        let agent = || Agent {
+    pub(super) fn new(role: &str, seed: u64) -> Self {
+        let agent = |number| Agent {
+            number,
             is_registered: true,
             ..Agent::default()
         };
         Self {
             events: VecDeque::new(),
             framework: None,
-            agents: std::iter::repeat_with(agent).take(AGENTS).collect(),
+            agents: (0..AGENTS).map(agent).collect(),
             offers: BTreeMap::new(),
             count: 0,
+            role: role.to_owned(),
+            ledger: Ledger::new(seed),
         }
     }
 
@@ -116,14 +127,22 @@ impl Mesos {
     }
 
     fn change_task(&mut self, agent: usize, id: &str, state: &'static str, healthy: Option<bool>) {
-        let mut update = status(agent, id, state);
+        let mut update = status(self.agents[agent].number, id, state);
         (update["uuid"], update["source"], update["healthy"]) =
             (json!(self.number()), json!("SOURCE_EXECUTOR"), json!(healthy));
         let task = self.agents[agent].tasks.get_mut(id).unwrap();
         (task.state, task.healthy) = (state, healthy);
         task.updates.push_back(update);
-        if task.updates.len() == 1 {
+        let (is_first, frees_volumes) = (
+            task.updates.len() == 1,
+            !task.is_alive() && !task.volumes.is_empty(),
+        );
+        if is_first {
             self.send_update(agent, id);
+        }
+        if frees_volumes {
+            // Only what was declined is held back.
+            self.agents[agent].declined_until = Timestamp::EPOCH;
         }
     }
 
@@ -136,7 +155,7 @@ impl Mesos {
     /// Handles a call. Returns the tasks that it was asked to launch.
     pub(super) fn handle(&mut self, call: &Value, now: Timestamp) -> Vec<String> {
         match call["type"].as_str().unwrap() {
-            "ACCEPT" => return self.launch(&call["accept"]),
+            "ACCEPT" => return self.accept(&call["accept"]),
             "DECLINE" => {
                 let duration =
                     Duration::from_secs(call["decline"]["filters"]["refuse_seconds"].as_u64().unwrap());
@@ -151,23 +170,26 @@ impl Mesos {
                 .iter_mut()
                 .for_each(|agent| agent.declined_until = now),
             "KILL" => {
-                let (agent, id) = (agent_of(&call["kill"]), id(&call["kill"]["task_id"]));
+                let (number, id) = (number_of(&call["kill"]), id(&call["kill"]["task_id"]));
+                let agent = number % AGENTS;
                 let known = self.agents[agent].tasks.get(id).map(Task::is_alive);
-                match known.filter(|_| self.agents[agent].is_registered) {
+                match known
+                    .filter(|_| self.agents[agent].is_registered && self.agents[agent].number == number)
+                {
                     Some(true) => self.change_task(agent, id, "TASK_KILLED", None),
                     Some(false) => {}
-                    None => self.reconcile(agent, id),
+                    None => self.reconcile(number, id),
                 }
             }
             "ACKNOWLEDGE" => self.acknowledge(&call["acknowledge"]),
             "RECONCILE" => {
                 let asked = call["reconcile"]["tasks"].as_array().unwrap();
                 for about in asked {
-                    self.reconcile(agent_of(about), id(&about["task_id"]));
+                    self.reconcile(number_of(about), id(&about["task_id"]));
                 }
                 for agent in (0..AGENTS).filter(|_| asked.is_empty()) {
                     for id in self.ids_on(agent) {
-                        self.reconcile(agent, &id);
+                        self.reconcile(self.agents[agent].number, &id);
                     }
                 }
             }
@@ -176,34 +198,47 @@ impl Mesos {
         Vec::new()
     }
 
-    fn launch(&mut self, accept: &Value) -> Vec<String> {
+    fn accept(&mut self, accept: &Value) -> Vec<String> {
         let agent = self.offers.remove(id(&accept["offer_ids"][0]));
         let agent = agent.filter(|agent| self.agents[*agent].is_registered);
-        let infos = accept["operations"][0]["launch"]["task_infos"]
-            .as_array()
-            .unwrap();
-        for info in infos {
-            let id = id(&info["task_id"]);
-            let task = Task {
-                state: "TASK_STAGING",
-                is_sick: false,
-                is_checked: info["health_check"].is_object(),
-                healthy: None,
-                updates: VecDeque::new(),
-            };
-            match agent {
-                Some(agent) => assert!(
-                    self.agents[agent].tasks.insert(id.to_owned(), task).is_none(),
-                    "{id} was launched twice"
-                ),
-                None => self.send(status(agent_of(info), id, "TASK_LOST")),
+        let mut launched = Vec::new();
+        for operation in accept["operations"].as_array().unwrap() {
+            match (operation["launch"]["task_infos"].as_array(), agent) {
+                (Some(infos), _) => launched.extend(infos.iter().map(|info| self.launch(agent, info))),
+                (None, Some(agent)) => self.ledger.apply(agent, operation),
+                (None, None) => {}
             }
         }
-        infos.iter().map(|info| id(&info["task_id"]).to_owned()).collect()
+        launched
+    }
+
+    fn launch(&mut self, agent: Option<usize>, info: &Value) -> String {
+        let id = id(&info["task_id"]).to_owned();
+        let Some(agent) = agent else {
+            self.send(status(number_of(info), &id, "TASK_LOST"));
+            return id;
+        };
+        let volumes = info["resources"].as_array().unwrap().iter().filter_map(volume_of);
+        let task = Task {
+            state: "TASK_STAGING",
+            is_sick: false,
+            is_checked: info["health_check"].is_object(),
+            healthy: None,
+            updates: VecDeque::new(),
+            volumes: volumes.map(str::to_owned).collect(),
+        };
+        self.ledger.written.extend(task.volumes.clone());
+        // After a restore, the numbers of an instance's tasks can repeat.
+        let before = self.agents[agent].tasks.insert(id.clone(), task);
+        assert!(
+            before.is_none_or(|it| !it.is_alive() && !it.volumes.is_empty()),
+            "{id} was launched twice"
+        );
+        id
     }
 
     fn acknowledge(&mut self, about: &Value) {
-        let (agent, id) = (agent_of(about), id(&about["task_id"]));
+        let (agent, id) = (number_of(about) % AGENTS, id(&about["task_id"]));
         let tasks = &mut self.agents[agent].tasks;
         let is_next = |task: &&mut Task| {
             task.updates
@@ -219,10 +254,12 @@ impl Mesos {
         }
     }
 
-    fn reconcile(&mut self, agent: usize, id: &str) {
-        let (about, mut status) = (&self.agents[agent], status(agent, id, "TASK_LOST"));
+    fn reconcile(&mut self, number: usize, id: &str) {
+        let (about, mut status) = (&self.agents[number % AGENTS], status(number, id, "TASK_LOST"));
         match about.tasks.get(id) {
-            _ if about.is_lost => status["unreachable_time"] = json!({"nanoseconds": 1}),
+            _ if about.is_lost || about.number != number => {
+                status["unreachable_time"] = json!({"nanoseconds": 1})
+            }
             _ if !about.is_registered => return,
             Some(task) => (status["state"], status["healthy"]) = (json!(task.state), json!(task.healthy)),
             None => {}
@@ -241,12 +278,14 @@ impl Mesos {
             {
                 continue;
             }
-            let id = self.number();
+            let (slave, id) = (format!("S{}", about.number), self.number());
             let amount = |name: &str| json!({"name": name, "scalar": {"value": 100_000}});
             let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31099}]}});
+            let mut resources = vec![amount("cpus"), amount("mem"), amount("disk"), ports];
+            resources.extend(self.ledger.free(agent, &self.used_volumes()));
             offers.push(json!({
-                "id": {"value": id}, "agent_id": {"value": format!("S{agent}")}, "hostname": format!("h{agent}"),
-                "resources": [amount("cpus"), amount("mem"), ports],
+                "id": {"value": id}, "agent_id": {"value": slave}, "hostname": format!("h{agent}"),
+                "resources": resources, "allocation_info": {"role": self.role},
                 "attributes": [{"name": "rack", "text": {"value": format!("r{}", agent / 2)}}],
             }));
             self.offers.insert(id, agent);
@@ -297,6 +336,14 @@ impl Mesos {
             .collect()
     }
 
+    pub(super) fn used_volumes(&self) -> BTreeSet<String> {
+        let tasks = self.agents.iter().flat_map(|agent| agent.tasks.values());
+        tasks
+            .filter(|task| task.is_alive())
+            .flat_map(|task| task.volumes.clone())
+            .collect()
+    }
+
     pub(super) fn set_sick(&mut self, id: &str, is_sick: bool) {
         for task in self.agents.iter_mut().filter_map(|agent| agent.tasks.get_mut(id)) {
             task.is_sick = is_sick;
@@ -315,8 +362,16 @@ impl Mesos {
         (self.agents[agent].is_registered, self.agents[agent].is_lost) = (false, true);
         self.agents[agent].declined_until = Timestamp::EPOCH;
         for id in self.ids_on(agent) {
-            self.reconcile(agent, &id);
+            self.reconcile(self.agents[agent].number, &id);
         }
+    }
+
+    /// An agent comes back with a new id, and with its reservations. The master never hears of its earlier tasks again.
+    pub(super) fn replace_agent(&mut self, agent: usize) {
+        self.lose_agent(agent);
+        self.offers.retain(|_, other| *other != agent);
+        self.agents[agent].tasks.clear();
+        self.agents[agent].number += AGENTS;
     }
 
     /// The next master waits for the agents to register again.

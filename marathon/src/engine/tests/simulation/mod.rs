@@ -4,8 +4,10 @@
 //! `SIMULATION_SEEDS=17..18` repeats one run, and a larger range makes more.
 
 mod apps;
+mod ledger;
 mod mesos;
 mod promises;
+mod volumes;
 mod world;
 
 use std::panic::catch_unwind;
@@ -15,24 +17,26 @@ use rand::RngExt as _;
 use self::apps::APPS;
 use self::world::World;
 
-#[test]
-fn deployments_end_and_promises_hold_whatever_fails_at_any_moment() {
-    let seeds = std::env::var("SIMULATION_SEEDS").unwrap_or_else(|_| "0..40".to_owned());
+/// Makes a run for each seed, by default for those in `seeds`.
+fn simulate(seeds: &str, run: fn(u64)) {
+    let seeds = std::env::var("SIMULATION_SEEDS").unwrap_or_else(|_| seeds.to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
-    let fails = |seed: &u64| {
-        let run = || {
-            let mut world = World::new(*seed);
-            everything_fails(&mut world);
-            an_agent_comes_back(&mut world);
-            only_leaders_and_the_network_fail(&mut world);
-            apps_are_restarted_and_scaled_down(&mut world);
-        };
-        catch_unwind(run).is_err()
-    };
+    let fails = |seed: &u64| catch_unwind(|| run(*seed)).is_err();
     let failed: Vec<u64> = (first.parse().unwrap()..end.parse().unwrap())
         .filter(fails)
         .collect();
     assert!(failed.is_empty(), "these seeds fail: {failed:?}");
+}
+
+#[test]
+fn deployments_end_and_promises_hold_whatever_fails_at_any_moment() {
+    simulate("0..40", |seed| {
+        let mut world = World::new(seed, "*");
+        everything_fails(&mut world);
+        an_agent_comes_back(&mut world);
+        only_leaders_and_the_network_fail(&mut world);
+        apps_are_restarted_and_scaled_down(&mut world);
+    });
 }
 
 fn everything_fails(world: &mut World) {

@@ -25,7 +25,11 @@ fn limits(app: &App) -> (usize, usize) {
     let share = |share: f64| f64::from(app.instances) * share;
     let minimum = share(app.upgrade_strategy.minimum_health_capacity).ceil() as usize;
     let maximum = share(1.0 + app.upgrade_strategy.maximum_over_capacity) as usize;
-    (minimum, if minimum == maximum { maximum + 1 } else { maximum })
+    match (minimum == maximum, app.is_resident()) {
+        (true, true) => (minimum.saturating_sub(1), maximum),
+        (true, false) => (minimum, maximum + 1),
+        (false, _) => (minimum, maximum),
+    }
 }
 
 impl World {

@@ -4,13 +4,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use mesoscloud_marathon_api::time::Timestamp;
+use mesoscloud_marathon_api::validate::Policy;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
+use super::ledger::{instance_of, operands};
 use super::mesos::{AGENTS, Mesos};
 use crate::engine::tasks::probe::{Outcome, Probe, Purpose};
+use crate::engine::tasks::reservation::InstanceKey;
 use crate::engine::{Rules, State};
 
 /// When Marathon reconciles after a subscription, and how often from then on, as in the driver.
@@ -22,7 +25,7 @@ pub(super) struct World {
     pub(super) marathon: State,
     pub(super) mesos: Mesos,
     /// What Marathon has stored in ZooKeeper.
-    store: BTreeMap<String, Vec<u8>>,
+    pub(super) store: BTreeMap<String, Vec<u8>>,
     /// Calls that the master has not received yet.
     calls: VecDeque<Value>,
     /// Probes that have no outcome yet.
@@ -34,11 +37,16 @@ pub(super) struct World {
     pub(super) risk: f64,
 }
 
-fn new_state(now: Timestamp, seed: u64) -> State {
+fn new_state(now: Timestamp, seed: u64, role: &str) -> State {
     let mut state = State::new(Rules {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
         announces_killing: false,
+        policy: Policy {
+            default_role: role.to_owned(),
+            ..Policy::default()
+        },
+        principal: None,
     });
     state.now = now;
     state.random = StdRng::seed_from_u64(seed);
@@ -46,11 +54,12 @@ fn new_state(now: Timestamp, seed: u64) -> State {
 }
 
 impl World {
-    pub(super) fn new(seed: u64) -> Self {
+    /// With another role than `*`, some apps have persistent volumes.
+    pub(super) fn new(seed: u64, role: &str) -> Self {
         let mut world = Self {
             random: StdRng::seed_from_u64(seed),
-            marathon: new_state(Timestamp::EPOCH, seed),
-            mesos: Mesos::new(),
+            marathon: new_state(Timestamp::EPOCH, seed, role),
+            mesos: Mesos::new(role, seed),
             store: BTreeMap::new(),
             calls: VecDeque::new(),
             probes: Vec::new(),
@@ -71,7 +80,7 @@ impl World {
 
     /// The state that a new leader would read from these records.
     fn restore(&self, seed: u64, is_read: impl Fn(&str) -> bool) -> State {
-        let mut state = new_state(self.marathon.now, seed);
+        let mut state = new_state(self.marathon.now, seed, &self.marathon.policy().default_role);
         for (name, record) in self.store.iter().filter(|(name, _)| is_read(name)) {
             state.restore(name, record).unwrap();
         }
@@ -79,7 +88,7 @@ impl World {
     }
 
     /// The leading Marathon dies, and the next one takes over.
-    fn replace_marathon(&mut self) {
+    pub(super) fn replace_marathon(&mut self) {
         let seed = self.random.random();
         self.marathon = self.restore(seed, |_| true);
         self.probes.clear();
@@ -124,11 +133,27 @@ impl World {
             return;
         };
         let launched = self.mesos.handle(&call, self.marathon.now);
-        if !launched.is_empty() {
+        let operations = call["accept"]["operations"].as_array().into_iter().flatten();
+        let reserved: Vec<_> = operations
+            .filter(|it| it["type"] == "RESERVE")
+            .flat_map(operands)
+            .collect();
+        if !launched.is_empty() || !reserved.is_empty() {
             let stored = self.restore(0, |name| name.starts_with("tasks/"));
+            for instance in reserved.into_iter().filter_map(instance_of) {
+                let is_stored = stored
+                    .reservations
+                    .get(&InstanceKey::of(instance).unwrap())
+                    .is_some();
+                assert!(is_stored, "{instance} was not stored before its reservation");
+            }
             for id in launched {
+                // While the call was on its way, the task may have been wiped, or its volumes offered by another agent.
+                let reservation = InstanceKey::of(&id).and_then(|key| stored.reservations.get(&key));
+                let is_over =
+                    reservation.is_some_and(|it| !it.is_usable() || !self.mesos.alive().contains(&id));
                 assert!(
-                    stored.tasks.get(&id).is_some(),
+                    stored.tasks.get(&id).is_some() || is_over,
                     "{id} was not stored before its launch"
                 );
             }
@@ -246,7 +271,7 @@ impl World {
     /// Lets everything come to rest, which must not take as long as until the next regular reconciliation. Sick tasks of an app's
     /// present version recover, since its deployment rightly waits for them; earlier ones do not.
     pub(super) fn rest(&mut self) {
-        self.risk = 0.0;
+        (self.risk, self.mesos.ledger.loss) = (0.0, 0.0);
         let mut calm_seconds = 0;
         for _ in 0..RECONCILE_INTERVAL.as_secs() - 100 {
             (0..AGENTS).for_each(|agent| self.mesos.register(agent));

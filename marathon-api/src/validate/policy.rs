@@ -1,0 +1,98 @@
+//! The default and the rules that depend on a Marathon's settings and groups (`RoleSettings.scala`).
+
+use super::check_app;
+use crate::app::{ANY_ROLE, App};
+use crate::error::{ValidationError, Violation, excerpt};
+use crate::id;
+
+/// What one Marathon allows its apps. Like all rules, these do not apply to what a stored app has already.
+#[derive(Debug, Clone)]
+pub struct Policy {
+    /// The role of apps that name none.
+    pub default_role: String,
+    /// Whether apps can have secrets.
+    pub has_secrets: bool,
+    /// Whether agents lose their disks when they are replaced.
+    pub has_ephemeral_agents: bool,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self {
+            default_role: ANY_ROLE.to_owned(),
+            has_secrets: false,
+            has_ephemeral_agents: false,
+        }
+    }
+}
+
+impl Policy {
+    /// Gives an app its role unless it `has_role`, and checks it against all rules. A request creates it, or has it take the place of
+    /// `present`. `is_role_enforced` is the setting of its top-level group.
+    pub fn admit(
+        &self,
+        mut app: App,
+        present: Option<&App>,
+        has_role: bool,
+        is_role_enforced: bool,
+    ) -> Result<App, ValidationError> {
+        if !has_role {
+            app.role = self.role_of(&app.id, present, is_role_enforced);
+        }
+        check_app(&app, present)?;
+        self.check(&app, present, is_role_enforced).map(|()| app)
+    }
+
+    /// The roles that a request can give an app, the default first. A top-level group has a role with its name, which it can enforce.
+    fn roles<'a>(&'a self, app: &'a str, is_role_enforced: bool) -> Vec<&'a str> {
+        let own = id::top_level_group(app).map(|group| &group[1..]);
+        let default = Some(self.default_role.as_str()).filter(|_| own.is_none() || !is_role_enforced);
+        let mut roles: Vec<&str> = default.into_iter().chain(own).collect();
+        roles.dedup();
+        roles
+    }
+
+    /// The role of an app whose definition names none. One that it has from an earlier setting stays, so that a client which sends the
+    /// same definition again restarts nothing.
+    fn role_of(&self, app: &str, present: Option<&App>, is_role_enforced: bool) -> String {
+        let is_from_earlier_setting = |role: &&str| !self.roles(app, false).contains(role);
+        let kept = present.map(|present| present.role.as_str());
+        let kept = kept.filter(|role| !is_role_enforced && is_from_earlier_setting(role));
+        kept.unwrap_or(self.roles(app, is_role_enforced)[0]).to_owned()
+    }
+
+    fn check(&self, app: &App, present: Option<&App>, is_role_enforced: bool) -> Result<(), ValidationError> {
+        let mut found = Vec::new();
+        let (role, roles) = (app.role.as_str(), self.roles(&app.id, is_role_enforced));
+        let with_same_role = present.filter(|present| present.role == role);
+        if with_same_role.is_none() && !roles.contains(&role) {
+            let error = format!("got {}, expected one of: [{}]", excerpt(role), roles.join(", "));
+            found.push(Violation::new("/role", error));
+        }
+        let mut accepted = app.accepted_resource_roles.iter().flatten();
+        if accepted.any(|accepted| accepted != ANY_ROLE && accepted != role)
+            && with_same_role.is_none_or(|it| it.accepted_resource_roles != app.accepted_resource_roles)
+        {
+            let own = (role != ANY_ROLE).then(|| format!(" and {}", excerpt(role)));
+            let error = format!(
+                "acceptedResourceRoles can only contain *{}",
+                own.unwrap_or_default()
+            );
+            found.push(Violation::new("/acceptedResourceRoles", error));
+        }
+        if app.is_resident() && role == ANY_ROLE {
+            found.push(Violation::new("/role", "Resident apps cannot have the role *"));
+        }
+        if app.is_resident() && self.has_ephemeral_agents && !present.is_some_and(App::is_resident) {
+            let error = "the agents of this Marathon lose their disks when they are replaced, and persistent volumes with them. To \
+                         accept that, start Marathon with MARATHON_EPHEMERAL_AGENTS=false";
+            found.push(Violation::new("/container/volumes", error));
+        }
+        if !self.has_secrets && !app.secrets.is_empty() && present.is_none_or(|it| it.secrets != app.secrets)
+        {
+            let error = "this Marathon has no secrets: start it with --secrets_directory, or in a cloud, set spec.marathon.appSecrets";
+            found.push(Violation::new("/secrets", error));
+        }
+        ValidationError::unless_valid(&found)
+    }
+}
