@@ -41,7 +41,7 @@ pub async fn on_interruption<T>(
     cleanup: impl Future<Output = ()> + Send + 'static,
 ) -> T {
     lock(&CLEANUPS).push(Box::pin(cleanup));
-    let result = Box::pin(work).await;
+    let result = work.await;
     lock(&CLEANUPS).pop();
     result
 }

@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
                 .copy_output(&name, backup::COMPONENT, &program, output)
                 .await
         };
-        let result = on_interruption(read, delete()).await;
+        let result = on_interruption(Box::pin(read), delete()).await;
         delete().await;
         result
     }

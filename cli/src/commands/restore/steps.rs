@@ -288,7 +288,7 @@ impl<'a> Steps<'a> {
 /// Carries out the steps, and says how to go on if they do not reach their end.
 pub async fn finished(steps: impl Future<Output = Result<Outcome>>) -> Result<()> {
     let explain = || eprintln!("The restore has not finished: {}.", Mark::REMEDY);
-    match on_interruption(steps, async move { explain() }).await {
+    match on_interruption(Box::pin(steps), async move { explain() }).await {
         Ok(Outcome::Done) => Ok(()),
         Ok(Outcome::Refused(refusal)) => Err(refusal),
         Err(error) => {
