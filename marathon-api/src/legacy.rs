@@ -114,8 +114,14 @@ fn check(app: &Value) -> Result<(), ValidationError> {
 /// Replaces what is out of date in an app, or in an update of one.
 pub fn replace(app: &mut Value) -> Result<(), ValidationError> {
     check(app)?;
+    convert(app);
+    Ok(())
+}
+
+/// Like [`replace`], but where two fields contradict each other, one of them wins.
+pub fn convert(app: &mut Value) {
     let Some(fields) = app.as_object_mut() else {
-        return Ok(());
+        return;
     };
     let file = |uri: &Value| {
         let is_archive = |uri: &str| ARCHIVES.iter().any(|end| uri.ends_with(end));
@@ -124,7 +130,6 @@ pub fn replace(app: &mut Value) -> Result<(), ValidationError> {
     replace_short_form(fields, "uris", "fetch", file);
     replace_short_form(fields, "ports", "portDefinitions", |port| json!({"port": port}));
     replace_networks(fields);
-    Ok(())
 }
 
 /// Replaces a list by the one with the same meaning whose entries are objects.

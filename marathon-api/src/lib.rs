@@ -26,7 +26,7 @@ mod request;
 pub mod schema;
 pub mod selector;
 pub mod shared;
-mod support;
+pub mod support;
 pub mod takeover;
 pub mod time;
 pub mod validate;

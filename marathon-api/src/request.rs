@@ -17,6 +17,14 @@ impl App {
         read(present, present, id, body)
     }
 
+    /// Reads an app that was written for any Marathon, for programs that do not run it. Older forms are converted, but no rule is
+    /// applied, no port or network is added, and the fields that the model lacks are ignored.
+    pub fn read_unchecked(body: &Value) -> serde_json::Result<Self> {
+        let mut fields = schema::APP.kind().canonical(body);
+        legacy::convert(&mut fields);
+        serde_json::from_value(fields)
+    }
+
     /// Reads a whole definition that takes the place of `present`: fields that it leaves out get their defaults. The result must still
     /// pass [`check_app`](crate::validate::check_app).
     pub fn replace(present: Option<&Self>, id: Option<&str>, body: &Value) -> Result<Self, ValidationError> {

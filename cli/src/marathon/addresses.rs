@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::EnvValue;
 use regex::{Captures, Regex};
-use serde_json::Value;
 
 /// A host name or address with an optional port. What follows a single slash is a path.
 static ADDRESS: LazyLock<Regex> = LazyLock::new(|| {
@@ -27,14 +28,11 @@ pub struct Found {
 /// Replaces addresses in the variables, commands and health checks of an app: those for which `replacement` has another one. Returns these,
 /// and all others that only the old estate can resolve.
 pub fn replace(
-    app: &mut Value,
+    app: &mut App,
     replacement: impl Fn(&str, Option<u64>) -> Option<String>,
 ) -> BTreeMap<String, Found> {
     let mut all = BTreeMap::<String, Found>::new();
-    for (place, value) in texts(app) {
-        let Some(text) = value.as_str() else {
-            continue;
-        };
+    for (place, text) in texts(app) {
         let replaced = ADDRESS.replace_all(text, |address: &Captures<'_>| {
             let (host, port) = (address["host"].to_lowercase(), address.name("port"));
             let new = replacement(&host, port.and_then(|port| port.as_str().parse().ok()));
@@ -44,38 +42,32 @@ pub fn replace(
             }
             let before = &address["before"];
             let found = all.entry(whole[before.len()..].to_owned()).or_default();
-            found.places.insert(place.clone());
+            found.places.insert(place.to_owned());
             found.replacement = new;
             match &found.replacement {
                 Some(new) => format!("{before}{new}"),
                 None => whole.to_owned(),
             }
         });
-        *value = replaced.into_owned().into();
+        *text = replaced.into_owned();
     }
     all
 }
 
 /// The texts of an app that can contain addresses, each with the name of its place.
-fn texts(app: &mut Value) -> Vec<(String, &mut Value)> {
-    let mut texts = Vec::new();
-    for (field, value) in app.as_object_mut().into_iter().flatten() {
-        match (field.as_str(), value) {
-            ("env", Value::Object(variables)) => {
-                texts.extend(variables.iter_mut().map(|(name, value)| (name.clone(), value)));
-            }
-            ("args", Value::Array(items)) => texts.extend(items.iter_mut().map(|item| (field.clone(), item))),
-            ("healthChecks", Value::Array(checks)) => {
-                let commands = checks
-                    .iter_mut()
-                    .filter_map(|check| check.pointer_mut("/command/value"));
-                texts.extend(commands.map(|command| ("its health check".to_owned(), command)));
-            }
-            ("cmd", value) => texts.push((field.clone(), value)),
-            _ => {}
-        }
-    }
-    texts
+fn texts(app: &mut App) -> impl Iterator<Item = (&str, &mut String)> {
+    let variables = app.env.iter_mut().filter_map(|(name, value)| match value {
+        EnvValue::Text(text) => Some((name.as_str(), text)),
+        EnvValue::Secret { .. } => None,
+    });
+    let checks = app
+        .health_checks
+        .iter_mut()
+        .filter_map(|check| check.command.as_mut());
+    variables
+        .chain(app.cmd.iter_mut().map(|cmd| ("cmd", cmd)))
+        .chain(app.args.iter_mut().map(|argument| ("args", argument)))
+        .chain(checks.map(|command| ("its health check", &mut command.value)))
 }
 
 #[cfg(test)]
@@ -116,15 +108,15 @@ mod tests {
             ),
             ("http://mesos.example.org:80/", "http://mesos.example.org:80/", ""),
         ] {
-            let mut app = json!({"cmd": text, "env": {"A": 1}});
+            let mut app = App::read_unchecked(&json!({"cmd": text})).unwrap();
             let all = replace(&mut app, replacement);
-            assert_eq!(app["cmd"], expected);
+            assert_eq!(app.cmd.unwrap(), expected);
             let names = all.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
             assert_eq!(names, found, "{text}");
         }
         let check = json!({"command": {"value": "nc a.mesos 80"}});
-        let mut app = json!({"env": {"A": "a.mesos"}, "args": ["x", "a.mesos"], "healthChecks": [check]});
-        let all = replace(&mut app, |_, _| None);
+        let app = json!({"env": {"A": "a.mesos"}, "args": ["x", "a.mesos"], "healthChecks": [check]});
+        let all = replace(&mut App::read_unchecked(&app).unwrap(), |_, _| None);
         let places: Vec<_> = all["a.mesos"].places.iter().collect();
         assert_eq!(places, ["A", "args", "its health check"]);
     }

@@ -29,7 +29,7 @@ pub fn id(text: &str) -> Result<String, &'static str> {
 }
 
 /// An app of a Marathon.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct App {
     /// The app as Marathon's API returns it, which is always an object.
     pub shown: Value,

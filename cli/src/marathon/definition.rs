@@ -1,12 +1,14 @@
 //! The definition of an app as a person would write it.
 
+use mesoscloud_crds::spec::Implementation;
+use mesoscloud_marathon_api::app::App as Model;
 use serde_json::{Value, json};
 
 use super::apps::App;
-use crate::output::json::{is_empty, items, remove_null};
+use crate::output::json::{fields, is_empty, items, remove_null};
 
 /// Fields that Marathon computes, and does not accept from clients.
-const COMPUTED: [&str; 12] = [
+const COMPUTED: [&str; 11] = [
     "version",
     "versionInfo",
     "tasks",
@@ -18,12 +20,20 @@ const COMPUTED: [&str; 12] = [
     "deployments",
     "lastTaskFailure",
     "readinessCheckResults",
-    "storeUrls",
 ];
 
-/// An app as a person would write it, without defaults, and without variables that come from ConfigMaps and Secrets.
+/// The variable in which Marathon tells an app the port with this name.
+pub fn port_variable(name: &str) -> String {
+    format!("PORT_{}", name.to_uppercase())
+}
+
+/// An app without what Marathon has computed, and without variables that come from ConfigMaps and Secrets.
 pub fn definition(app: &App) -> Value {
-    let mut definition = without_computed(&app.shown);
+    let mut definition = app.shown.clone();
+    remove_null(&mut definition);
+    if let Value::Object(fields) = &mut definition {
+        fields.retain(|field, _| !COMPUTED.contains(&field.as_str()));
+    }
     let declared = app.declared.as_ref().map(|declared| &declared.spec);
     if let Some(declared) = declared.filter(|declared| !declared.config_from.is_empty()) {
         let own = declared.app.get("env").and_then(Value::as_object);
@@ -34,36 +44,55 @@ pub fn definition(app: &App) -> Value {
     definition
 }
 
-/// An app without what Marathon has computed and what is its default (Marathon 1.1.1, Formats.scala and AppDefinition.scala; what 1.11.24
-/// shows).
-fn without_computed(shown: &Value) -> Value {
+/// A definition as a person would write it for this Marathon, without defaults.
+pub fn without_defaults(definition: &Value, marathon: &Implementation) -> Value {
+    let is_own = *marathon == Implementation::MesosCloud;
+    let short = shortened(definition, is_own);
+    // Some defaults depend on other fields. For our Marathon, the model decides whether the short form is the same app.
+    let is_another_app = |whole: Model| Model::replace(Some(&whole), None, &short).ok() != Some(whole);
+    if is_own && Model::read(None, None, definition).is_ok_and(is_another_app) {
+        return definition.clone();
+    }
+    short
+}
+
+/// The values that need not be written. A field can have several, because the original's defaults have changed (Marathon 1.1.1,
+/// AppDefinition.scala).
+fn defaults(is_own: bool, is_newer: bool) -> Vec<(String, Value)> {
+    let mut model = Model::default();
+    if !is_newer {
+        model.max_launch_delay_seconds = 3600;
+    }
     let unreachable =
         |inactive, expunge| json!({"inactiveAfterSeconds": inactive, "expungeAfterSeconds": expunge});
-    let upgrade = json!({"minimumHealthCapacity": 1, "maximumOverCapacity": 1});
-    let is_newer = !shown["networks"].is_null();
-    let defaults = [
-        // The image's own program runs.
+    // With an empty command, the image's own program runs.
+    let mut others = vec![
         ("cmd", json!("")),
-        ("cpus", json!(1)),
-        ("mem", json!(128)),
-        ("disk", json!(0)),
-        ("executor", json!("")),
-        ("requirePorts", json!(false)),
-        ("backoffSeconds", json!(1)),
-        ("backoffFactor", json!(1.15)),
-        ("maxLaunchDelaySeconds", json!(if is_newer { 300 } else { 3600 })),
-        ("upgradeStrategy", upgrade),
-        ("gpus", json!(0)),
-        ("killSelection", json!("YOUNGEST_FIRST")),
         ("networks", json!([{"mode": "host"}])),
-        ("role", json!("*")),
         ("tty", json!(false)),
-        ("unreachableStrategy", unreachable(0, 0)),
-        ("unreachableStrategy", unreachable(300, 600)),
-        ("unreachableStrategy", unreachable(900, 604_800)),
     ];
+    if !is_own {
+        others.extend(
+            [unreachable(300, 600), unreachable(900, 604_800)].map(|value| ("unreachableStrategy", value)),
+        );
+    }
+    let model = model.to_json();
+    // `kubectl scale` needs the number of instances.
+    let of_model = fields(&model).filter(|(name, _)| *name != "instances");
+    let all = of_model
+        .map(|(name, value)| (name.as_str(), value.clone()))
+        .chain(others);
+    all.map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+fn shortened(shown: &Value, is_own: bool) -> Value {
+    let is_newer = is_own || !shown["networks"].is_null();
+    let mut defaults = defaults(is_own, is_newer);
+    if !is_empty(&shown["container"]["portMappings"]) {
+        // Without its network, it would look like an app behind a bridge.
+        defaults.retain(|(name, _)| name != "networks");
+    }
     let mut app = shown.clone();
-    remove_null(&mut app);
     // Up to three fields describe the ports. Without any of them the app would get one port.
     let container = &shown["container"];
     // On the node's network, which is Mesos' default, ports are not mapped.
@@ -90,7 +119,6 @@ fn without_computed(shown: &Value) -> Value {
         "ports" => !says_more,
         "portDefinitions" => says_more,
         "uris" if !is_empty(&shown["fetch"]) => false,
-        field if COMPUTED.contains(&field) => false,
         _ => !is_empty(value),
     };
     if let Value::Object(fields) = &mut app {
@@ -118,6 +146,43 @@ fn is_same(a: &Value, b: &Value) -> bool {
 mod tests {
     use super::*;
 
+    /// The definition of an app of the original Marathon, without its defaults.
+    fn short(shown: &Value) -> Value {
+        without_defaults(
+            &definition(&App::from(shown.clone())),
+            &Implementation::Mesosphere,
+        )
+    }
+
+    #[test]
+    fn for_our_marathon_only_its_own_defaults_are_left_out() {
+        let unreachable = json!({"inactiveAfterSeconds": 300, "expungeAfterSeconds": 600});
+        let mapped = json!({"type": "MESOS", "portMappings": [{"containerPort": 80}]});
+        for (fields, is_kept) in [
+            (
+                json!({"maxLaunchDelaySeconds": 300, "cpus": 1.0, "killSelection": "YOUNGEST_FIRST"}),
+                false,
+            ),
+            (
+                json!({"maxLaunchDelaySeconds": 3600, "unreachableStrategy": unreachable}),
+                true,
+            ),
+            (json!({"portDefinitions": [{"port": 0, "name": "default"}]}), true),
+            // On the host's network, the mappings have no effect.
+            (json!({"ports": [1, 2], "container": mapped}), true),
+        ] {
+            let plain = json!({"id": "/web", "cmd": "x"});
+            let mut app = plain.clone();
+            app.as_object_mut()
+                .unwrap()
+                .extend(fields.as_object().unwrap().clone());
+            assert_eq!(
+                without_defaults(&app, &Implementation::MesosCloud),
+                if is_kept { app } else { plain }
+            );
+        }
+    }
+
     #[test]
     fn defaults_and_computed_fields_are_left_out() {
         let shown = json!({
@@ -134,12 +199,12 @@ mod tests {
             "id": "/shop/web", "cmd": "run", "instances": 2, "mem": 64.0, "fetch": [{"uri": "http://x", "extract": true}],
             "ports": [10001],
         });
-        assert_eq!(without_computed(&shown), expected);
+        assert_eq!(short(&shown), expected);
         let newer = json!({
             "id": "/web", "gpus": 0, "killSelection": "YOUNGEST_FIRST", "role": "*", "networks": [{"mode": "host"}],
             "unreachableStrategy": {"inactiveAfterSeconds": 0, "expungeAfterSeconds": 0},
         });
-        assert_eq!(without_computed(&newer), json!({"id": "/web"}));
+        assert_eq!(short(&newer), json!({"id": "/web"}));
     }
 
     /// What the original Marathons have answered about the same app.
@@ -157,7 +222,7 @@ mod tests {
             ),
         ] {
             let recorded: Value = serde_json::from_str(recorded).unwrap();
-            let exported = without_computed(&recorded["GET /v2/apps"][1]["apps"][0]);
+            let exported = short(&recorded["GET /v2/apps"][1]["apps"][0]);
             let mut expected =
                 json!({"id": "/t", "cmd": "sleep 1000", "instances": 1, "cpus": 0.1, "mem": 32});
             expected
@@ -198,9 +263,9 @@ mod tests {
             ),
         ];
         for (shown, expected) in table {
-            assert_eq!(without_computed(&shown), expected, "{shown}");
+            assert_eq!(short(&shown), expected, "{shown}");
         }
         let uris = json!({"uris": ["x"]});
-        assert_eq!(without_computed(&uris), uris);
+        assert_eq!(short(&uris), uris);
     }
 }

@@ -3,7 +3,6 @@
 pub mod addresses;
 pub mod apps;
 pub mod definition;
-pub mod downgrade;
 pub mod names;
 pub mod schema;
 pub mod secrets;

@@ -9,29 +9,34 @@ use super::apps::App;
 
 /// Chooses the names of apps in Kubernetes.
 #[derive(Debug, Default)]
-pub struct Names(BTreeSet<String>);
+pub struct Names {
+    taken: BTreeSet<String>,
+    /// The names of MarathonApps that no app has been given yet. Files can have several of one name, in different namespaces.
+    reserved: BTreeSet<String>,
+}
 
 impl Names {
     /// For these apps. Apps with a MarathonApp keep its name; the others get names that are not `taken`.
     pub fn new(apps: &[App], taken: impl IntoIterator<Item = String>) -> Self {
         let declared = apps.iter().filter_map(|app| app.declared.as_ref());
-        Self(declared.map(ResourceExt::name_any).chain(taken).collect())
+        let reserved: BTreeSet<_> = declared.map(ResourceExt::name_any).collect();
+        let taken = reserved.iter().cloned().chain(taken).collect();
+        Self { taken, reserved }
     }
 
     /// The name of an app's MarathonApp.
     pub fn of(&mut self, app: &App) -> String {
-        match &app.declared {
-            Some(declared) => declared.name_any(),
-            None => self.unused(app.id()),
-        }
+        let own = app
+            .declared
+            .as_ref()
+            .and_then(|declared| self.reserved.take(&declared.name_any()));
+        own.unwrap_or_else(|| self.unused(app.id()))
     }
 
     /// The name of an app's Service, for which stricter rules apply than for a MarathonApp.
     pub fn of_service(&mut self, app: &App) -> String {
         let name = self.of(app);
-        let is_valid = !name.contains('.')
-            && name.len() <= LONGEST_NAME
-            && name.starts_with(|first: char| first.is_ascii_lowercase());
+        let is_valid = name == service_name(&name, LONGEST_NAME);
         if is_valid { name } else { self.unused(&name) }
     }
 
@@ -40,7 +45,7 @@ impl Names {
         let cut = |length| service_name(id, length);
         let mut free = cut(LONGEST_NAME);
         let mut number = 1;
-        while !self.0.insert(free.clone()) {
+        while !self.taken.insert(free.clone()) {
             number += 1;
             let end = format!("-{number}");
             free = cut(LONGEST_NAME - end.len()) + &end;
@@ -90,12 +95,12 @@ mod tests {
     #[test]
     fn a_service_has_a_name_that_kubernetes_accepts() {
         let app = |name: &str| App {
-            shown: json!({}),
+            shown: json!({"id": "/front"}),
             declared: Some(marathon_app(name)),
         };
-        let apps = ["shop.web", "shop-web", "2048"].map(app);
+        let apps = ["shop.web", "shop-web", "2048", "shop-web", "a/b"].map(app);
         let mut names = Names::new(&apps, []);
         let named = apps.each_ref().map(|app| names.of_service(app));
-        assert_eq!(named, ["shop-web-2", "shop-web", "app-2048"]);
+        assert_eq!(named, ["shop-web-2", "shop-web", "app-2048", "front", "a-b"]);
     }
 }

@@ -1,5 +1,6 @@
 //! Finds secrets in apps, so that they are not committed by accident.
 
+use std::collections::BTreeMap;
 use std::fs::{OpenOptions, create_dir_all, read_to_string};
 use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -7,8 +8,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use clap::Args;
-use k8s_openapi::api::core::v1::EnvFromSource;
-use serde_json::{Map, Value, json};
+use k8s_openapi::api::core::v1::{EnvFromSource, SecretEnvSource};
+use mesoscloud_marathon_api::definition::Parameter;
+use serde_json::{Value, json};
 
 use crate::output::json::{fields, items};
 use crate::output::yaml::document;
@@ -67,24 +69,47 @@ pub struct Secrets {
     plain_secrets: bool,
 }
 
+/// The variables of one app that look like passwords.
+pub struct Secret {
+    pub name: String,
+    pub entries: BTreeMap<String, String>,
+}
+
+impl Secret {
+    /// The object for Kubernetes.
+    pub fn to_json(&self) -> Value {
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": self.name}, "stringData": self.entries})
+    }
+
+    /// The entry of `envFrom` or `configFrom` that gives an app these variables.
+    pub fn source(&self) -> EnvFromSource {
+        let secret_ref = Some(SecretEnvSource {
+            name: self.name.clone(),
+            optional: None,
+        });
+        EnvFromSource {
+            secret_ref,
+            ..EnvFromSource::default()
+        }
+    }
+}
+
 impl Secrets {
-    /// Moves the variables of an app that look like passwords into a Secret of this name.
-    pub fn take(&self, app: &mut Value, name: &str) -> Option<Value> {
-        let env = app.get_mut("env").and_then(Value::as_object_mut)?;
+    /// A Secret of this name with those of the variables that look like passwords, if there are any. The caller removes them from the app.
+    pub fn collect<'a>(
+        &self,
+        variables: impl Iterator<Item = (&'a String, &'a str)>,
+        name: &str,
+    ) -> Option<Secret> {
         let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
         let is_key = |name: &str| name.len() <= LONGEST_KEY && name.chars().all(is_allowed);
-        let mut entries = Map::new();
-        env.retain(|name, value| {
-            let is_taken =
-                !self.plain_secrets && is_key(name) && is_password(name, value.as_str().unwrap_or_default());
-            if is_taken {
-                entries.insert(name.clone(), value.take());
-            }
-            !is_taken
-        });
-        let secret =
-            json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": entries});
-        (!entries.is_empty()).then_some(secret)
+        let passwords =
+            variables.filter(|(name, value)| !self.plain_secrets && is_key(name) && is_password(name, value));
+        let entries: BTreeMap<_, _> = passwords
+            .map(|(name, value)| (name.clone(), value.to_owned()))
+            .collect();
+        let name = name.to_owned();
+        (!entries.is_empty()).then_some(Secret { name, entries })
     }
 
     /// Prints the Secrets and their Roles, or writes them to the file.
@@ -191,10 +216,10 @@ fn named_value(option: &Value) -> Option<(&str, &str)> {
 }
 
 /// The value of a Docker option; only its name if it looks like a secret.
-pub fn without_secret(option: &Value) -> &str {
-    match named_value(option) {
+pub fn without_secret(option: &Parameter) -> &str {
+    match option.value.split_once('=') {
         Some((name, value)) if is_secret(name, value) => name,
-        _ => option["value"].as_str().unwrap_or_default(),
+        _ => &option.value,
     }
 }
 
@@ -354,18 +379,15 @@ mod tests {
 
     #[test]
     fn variables_that_look_like_passwords_move_into_a_secret() {
-        let env = json!({"DB_PASSWORD": "sesame", "COLOR": "red", "MY KEY": "x", "TOKEN": {"secret": "x"}});
-        let mut app = json!({"env": env});
-        let mut secrets = Secrets {
-            secrets: None,
-            plain_secrets: true,
-        };
-        assert_eq!(secrets.take(&mut app, "web-env"), None);
-        assert_eq!(app["env"], env);
-        secrets.plain_secrets = false;
-        let secret = secrets.take(&mut app, "web-env").unwrap();
-        assert_eq!(secret["stringData"], json!({"DB_PASSWORD": "sesame"}));
-        let left = json!({"COLOR": "red", "MY KEY": "x", "TOKEN": {"secret": "x"}});
-        assert_eq!(app["env"], left);
+        let env = [("DB_PASSWORD", "sesame"), ("COLOR", "red"), ("MY KEY", "x")]
+            .map(|(name, value)| (name.to_owned(), value));
+        for (plain_secrets, expected) in [(true, json!(null)), (false, json!({"DB_PASSWORD": "sesame"}))] {
+            let secrets = Secrets {
+                secrets: None,
+                plain_secrets,
+            };
+            let secret = secrets.collect(env.iter().map(|(name, value)| (name, *value)), "web-env");
+            assert_eq!(json!(secret.map(|secret| secret.entries)), expected);
+        }
     }
 }

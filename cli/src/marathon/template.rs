@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use mesoscloud_marathon_api::app::App;
 use regex::Regex;
 
 /// Placeholders of Jinja, Helm, ERB and others, which occur in no ordinary text.
@@ -32,9 +33,11 @@ pub fn placeholder(text: &str) -> Option<(usize, String)> {
     lines.find_map(|(index, line)| Some((index + 1, in_line(line)?)))
 }
 
-/// A placeholder inside an ordinary text, such as the tag of an image.
-pub fn placeholder_inside(text: &str) -> Option<&str> {
-    IN_TEXT.find(text).map(|found| found.as_str())
+/// A warning if the image of an app has a placeholder, for example as its tag.
+pub fn image_warning(app: &App) -> Option<String> {
+    let image = &app.docker()?.image;
+    (image.contains('$') || IN_TEXT.is_match(image))
+        .then(|| format!("its image {image} contains a placeholder: fill in the template first"))
 }
 
 /// Whether a file that cannot be parsed was meant to be an app: it has an id and something to run, and is no object of Kubernetes.

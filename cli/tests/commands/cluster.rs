@@ -216,6 +216,11 @@ async fn objects(State(known): State<Arc<Objects>>, request: Request) -> Respons
         "pods" if uri.query().is_some_and(|query| query.contains("dryRun=All")) => {
             return close(json!({"metadata": {}}));
         }
+        "own" => {
+            let (mut own, marathon) = (cloud, json!({"implementation": "MesosCloud"}));
+            (own["metadata"]["name"], own["spec"]["marathon"]) = (json!("own"), marathon);
+            return close(own);
+        }
         "cloud" => return ([(header::CONNECTION, "close")], Json(cloud)).into_response(),
         "old" | "a" | "b" => return Json(json!({"metadata": {"name": kind}})).into_response(),
         "mesosclouds" => json!([cloud]),

@@ -7,18 +7,18 @@ use tempfile::TempDir;
 use super::cluster::command;
 use super::told;
 
-const CONVERT: &[&str] = &["convert", "--from", "apps"];
-const EXPORT: &[&str] = &["export", "--cloud", "cloud", "--from", "apps"];
+pub const CONVERT: &[&str] = &["convert", "--from", "apps"];
+pub const EXPORT: &[&str] = &["export", "--cloud", "cloud", "--from", "apps"];
 
 /// Files, a command, and words that are in what it prints. Words after `!` are not.
-type Case = (
+pub type Case = (
     &'static [(&'static str, &'static str)],
     &'static [&'static str],
     &'static [&'static str],
 );
 
 /// A folder with these files below `apps`.
-fn folder(files: &[(&str, &str)]) -> TempDir {
+pub fn folder(files: &[(&str, &str)]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     for (name, text) in files {
         let path = folder.path().join("apps").join(name);
@@ -29,7 +29,7 @@ fn folder(files: &[(&str, &str)]) -> TempDir {
 }
 
 /// Runs a command for each case, and looks for the words on both outputs.
-async fn check(cases: &[Case]) {
+pub async fn check(cases: &[Case]) {
     for (files, arguments, words) in cases {
         let folder = folder(files);
         let output = command(arguments)

@@ -12,10 +12,12 @@ mod create;
 mod drain;
 mod files;
 mod logs;
+mod manifests;
 mod page;
 mod report;
 mod snapshots;
 mod status;
+mod targets;
 
 use std::process::Output;
 
@@ -46,7 +48,7 @@ async fn no_text_of_an_app_becomes_an_object_of_its_own() {
         let text = format!("x{end}{}", object.join(end));
         let apps = json!([{
             "id": format!("/web{text}"), "container": {"docker": {"image": "web:1", "parameters": [{"key": text, "value": text}]}},
-            "constraints": [[text, "UNIQUE"], [text, text]], "env": {text.clone(): {"secret": "x"}, "COLOR": text}, &text: 1,
+            "constraints": [[text, "UNIQUE"], [text, "MAX_PER", text]], "env": {text.clone(): {"secret": "x"}, "COLOR": text}, &text: 1,
             "labels": {text.clone(): text},
         }]);
         let marathon = format!("http://{}", Marathon::start(apps).await.address);

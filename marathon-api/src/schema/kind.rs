@@ -10,7 +10,8 @@ use crate::limits::{MAX_LIST_ENTRIES, MAX_VIOLATIONS};
 
 /// The shape that a value must have. A field that is null counts as left out.
 #[derive(Debug)]
-pub(super) enum Kind {
+pub enum Kind {
+    /// Any string.
     String,
     /// A string with at least one character.
     NonEmpty,
@@ -18,11 +19,13 @@ pub(super) enum Kind {
     Enum(&'static [&'static str]),
     /// The id of an app or a group.
     Id,
+    /// `true` or `false`.
     Bool,
     /// A number with a minimum and a maximum.
     Number(f64, f64),
     /// An integer from 0 to this maximum. It can be written as `1.0`.
     Integer(u64),
+    /// A list whose entries have this kind.
     List(&'static Kind),
     /// An object with any names.
     Map(&'static Kind),
@@ -41,7 +44,7 @@ impl Kind {
     }
 
     /// A copy of a valid value that serde can read: without nulls and unknown fields, and with one spelling of enums and integers.
-    pub(super) fn canonical(&self, value: &Value) -> Value {
+    pub(crate) fn canonical(&self, value: &Value) -> Value {
         match (self, value) {
             (Self::Enum(words), Value::String(text)) => find_word(words, text).into(),
             (Self::Integer(_), Value::Number(number)) => integer(number).ok().into(),

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use serde_json::Value;
 
-use self::kind::Kind;
+pub use self::kind::Kind;
 use crate::constraint::Operator;
 use crate::error::{ValidationError, excerpt};
 use crate::limits::{MAX_PATTERN_SIZE, MAX_REQUEST_PATTERN_SIZE};
@@ -55,7 +55,8 @@ impl Schema {
         Ok(self.kind().canonical(body))
     }
 
-    fn kind(self) -> &'static Kind {
+    /// The fields of such a body, and what they contain.
+    pub fn kind(self) -> &'static Kind {
         match self.0 {
             Body::App => &types::APP,
             Body::Apps => &types::APPS,

@@ -1,15 +1,14 @@
 //! Converts Marathon's constraints to affinity, node selectors and topology spread constraints.
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::constraint::Operator;
 use serde_json::{Value, json};
 
-use crate::output::json::items;
-
 /// Sets on which nodes the pods of an app run. `labels` select these pods.
-pub fn set_constraints(pod: &mut Value, app: &Value, labels: &Value, remarks: &mut Vec<String>) {
+pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut Vec<String>) {
     let (mut apart, mut together, mut spread, mut nodes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    for constraint in items(&app["constraints"]) {
-        let part = |index: usize| constraint[index].as_str().unwrap_or_default();
-        let key = match part(0) {
+    for constraint in &app.constraints {
+        let key = match constraint.field.as_str() {
             "hostname" | "@hostname" => "kubernetes.io/hostname",
             "@zone" => "topology.kubernetes.io/zone",
             "@region" => "topology.kubernetes.io/region",
@@ -20,34 +19,37 @@ pub fn set_constraints(pod: &mut Value, app: &Value, labels: &Value, remarks: &m
             "topologyKey": key, "labelSelector": {"matchLabels": labels}, "matchLabelKeys": ["pod-template-hash"],
         });
         let mut slaves = None;
-        match (part(1), part(2)) {
-            ("UNIQUE", _) => apart.push(rule),
-            ("CLUSTER", "") => together.push(rule),
-            ("GROUP_BY", groups) => {
+        match (constraint.operator, constraint.value()) {
+            (Operator::Unique, _) => apart.push(rule),
+            (Operator::Cluster, None) => together.push(rule),
+            (Operator::GroupBy, _) => {
                 rule["maxSkew"] = json!(1);
                 rule["whenUnsatisfiable"] = json!("DoNotSchedule");
-                if let Ok(groups) = groups.parse::<u32>() {
+                if let Some(groups) = constraint.number().filter(|groups| *groups > 0) {
                     rule["minDomains"] = json!(groups);
                 }
                 spread.push(rule);
             }
-            ("CLUSTER" | "IS", value) if !value.is_empty() => {
+            (Operator::Cluster | Operator::Is, Some(value)) => {
                 pod["nodeSelector"][key] = json!(value);
                 slaves = Some(value);
             }
-            (operator @ ("LIKE" | "UNLIKE"), pattern) if alternatives(pattern).is_some() => {
-                let operator = if operator == "LIKE" { "In" } else { "NotIn" };
+            (operator @ (Operator::Like | Operator::Unlike), Some(pattern))
+                if alternatives(pattern).is_some() =>
+            {
+                let operator = if operator == Operator::Like { "In" } else { "NotIn" };
                 nodes.push(json!({"key": key, "operator": operator, "values": alternatives(pattern)}));
                 slaves = Some(pattern);
             }
             _ => {
                 remarks.push(format!(
-                    "the constraint {constraint} has no equivalent: choose its nodes with affinity"
+                    "the constraint {} has no equivalent: choose its nodes with affinity",
+                    json!(constraint)
                 ));
                 continue;
             }
         }
-        if key == part(0) {
+        if key == constraint.field {
             remarks.push(format!(
                 "the nodes need the label {key}, like the attribute of the slaves"
             ));

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::EnvValue;
 use regex::Regex;
 use serde_json::{Map, Value, json};
 
@@ -10,7 +12,6 @@ use super::credentials::Credentials;
 use super::ports::Port;
 use super::probes::{set_probes, unexpanded};
 use super::workload::Container;
-use crate::output::json::{fields, items};
 
 /// Variables of Mesos and Marathon in a command.
 static THEIR_VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
@@ -25,42 +26,40 @@ pub fn container(
     remarks: &mut Vec<String>,
 ) -> Result<Value, String> {
     let app = &part.app;
-    let docker = &app["container"]["docker"];
-    let Some(image) = docker["image"].as_str().filter(|image| !image.is_empty()) else {
+    let Some(docker) = app.docker().filter(|docker| !docker.image.is_empty()) else {
         return Err("it runs directly on the slave, without an image: build an image for it".to_owned());
     };
-    let memory = format!("{}Mi", app["mem"].as_f64().unwrap_or(128.0).ceil());
-    let cpus = (app["cpus"].as_f64().unwrap_or(1.0) * 1000.0).round();
+    let memory = format!("{}Mi", app.mem.ceil());
+    let cpus = (app.cpus * 1000.0).round();
     let mut container = json!({
-        "name": part.name, "image": image, "env": environment(part, credentials, remarks), "ports": container_ports(ports),
+        "name": part.name, "image": docker.image, "env": environment(part, credentials, remarks), "ports": container_ports(ports),
         // As in Mesos: a task may use more CPU than its share if there is some left, but is killed if it uses more memory.
         "resources": {
             "requests": {"cpu": format!("{cpus}m"), "memory": memory},
             "limits": {"memory": memory},
         },
     });
-    if let Some(cmd) = app["cmd"].as_str() {
+    if let Some(cmd) = &app.cmd {
         container["command"] = json!(["/bin/sh", "-c", unexpanded(cmd)]);
-    } else if app["args"].is_array() {
-        let args = items(&app["args"]).filter_map(Value::as_str);
-        let field = if app["overrideEntrypoint"] == true {
+    } else if !app.args.is_empty() {
+        let field = if part.overrides_entrypoint {
             "command"
         } else {
             "args"
         };
-        container[field] = args.map(unexpanded).collect();
+        container[field] = app.args.iter().map(|argument| unexpanded(argument)).collect();
     }
     if !part.config_from.is_empty() {
         container["envFrom"] = json!(part.config_from);
     }
-    if docker["forcePullImage"] == true {
+    if docker.force_pull_image {
         container["imagePullPolicy"] = json!("Always");
     }
-    if docker["privileged"] == true {
+    if docker.privileged {
         container["securityContext"] = json!({"privileged": true});
     }
-    if !app["gpus"].is_null() {
-        container["resources"]["limits"]["nvidia.com/gpu"] = app["gpus"].clone();
+    if app.gpus > 0 {
+        container["resources"]["limits"]["nvidia.com/gpu"] = json!(app.gpus);
     }
     set_probes(&mut container, app, ports, remarks);
     Ok(container)
@@ -82,16 +81,21 @@ fn environment(part: &Container, credentials: &Credentials<'_>, remarks: &mut Ve
     let app = &part.app;
     let mut all = Map::new();
     let plain = |name: &str, text: &str| (name.to_owned(), json!({"value": text}));
-    all.extend(app["id"].as_str().map(|id| plain("MARATHON_APP_ID", id)));
+    all.extend([plain("MARATHON_APP_ID", &app.id)]);
     all.extend(part.variables.iter().map(|(name, value)| plain(name, value)));
     let mut missing = Vec::new();
-    let checks: Vec<_> = items(&app["healthChecks"])
-        .map(|check| &check["command"])
-        .collect();
-    let commands = format!("{} {} {}", app["cmd"], app["args"], json!(checks));
-    for name in THEIR_VARIABLE.find_iter(&commands).map(|name| name.as_str()) {
+    let checks = app
+        .health_checks
+        .iter()
+        .filter_map(|check| check.command.as_ref());
+    let commands = app
+        .cmd
+        .iter()
+        .chain(&app.args)
+        .chain(checks.map(|command| &command.value));
+    for name in commands.flat_map(|command| THEIR_VARIABLE.find_iter(command).map(|name| name.as_str())) {
         match theirs(app, name) {
-            _ if all.contains_key(name) || !app["env"][name].is_null() => {}
+            _ if all.contains_key(name) || app.env.contains_key(name) => {}
             Some(value) => all.extend([plain(name, &value)]),
             None => missing.push(name),
         }
@@ -104,17 +108,15 @@ fn environment(part: &Container, credentials: &Credentials<'_>, remarks: &mut Ve
             missing.join(" and ")
         ));
     }
-    for (name, value) in fields(&app["env"]) {
-        if let Some(text) = value.as_str() {
-            all.extend([plain(name, &unexpanded(text))]);
-        } else if let Some(entry) = credentials.entry(&value["secret"]) {
-            remarks.push(format!("the variable {name} is {}", entry.remark));
-            let source = json!({"secretKeyRef": {"name": entry.secret, "key": entry.key}});
-            all.insert(name.clone(), json!({"valueFrom": source}));
-        } else {
-            remarks.push(format!(
-                "the variable {name} is left out, because it is not a string"
-            ));
+    for (name, value) in &app.env {
+        match value {
+            EnvValue::Text(text) => all.extend([plain(name, &unexpanded(text))]),
+            EnvValue::Secret { secret } => {
+                let entry = credentials.entry(secret);
+                remarks.push(format!("the variable {name} is {}", entry.remark));
+                let source = json!({"secretKeyRef": {"name": entry.secret, "key": entry.key}});
+                all.insert(name.clone(), json!({"valueFrom": source}));
+            }
         }
     }
     let host = json!({"name": "HOST", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}});
@@ -127,27 +129,22 @@ fn environment(part: &Container, credentials: &Credentials<'_>, remarks: &mut Ve
 }
 
 /// The value of a variable that Marathon sets besides, if it is the same on Kubernetes. Only apps whose commands use it get it.
-fn theirs(app: &Value, name: &str) -> Option<String> {
+fn theirs(app: &App, name: &str) -> Option<String> {
     // Marathon always writes a decimal point.
-    let amount = |field: &str, default: f64| format!("{:?}", app[field].as_f64().unwrap_or(default));
+    let amount = |amount: f64| Some(format!("{amount:?}"));
     match name {
-        "MARATHON_APP_DOCKER_IMAGE" => app["container"]["docker"]["image"].as_str().map(str::to_owned),
-        "MARATHON_APP_RESOURCE_CPUS" => Some(amount("cpus", 1.0)),
-        "MARATHON_APP_RESOURCE_MEM" => Some(amount("mem", 128.0)),
-        "MARATHON_APP_RESOURCE_DISK" => Some(amount("disk", 0.0)),
+        "MARATHON_APP_DOCKER_IMAGE" => Some(app.docker()?.image.clone()),
+        "MARATHON_APP_RESOURCE_CPUS" => amount(app.cpus),
+        "MARATHON_APP_RESOURCE_MEM" => amount(app.mem),
+        "MARATHON_APP_RESOURCE_DISK" => amount(app.disk),
         _ => {
             let label = name.strip_prefix("MARATHON_APP_LABEL_")?;
-            let is_it = |name: &str| {
+            let as_variable = |name: &str| {
                 name.to_uppercase()
                     .replace(|c: char| !c.is_ascii_alphanumeric(), "_")
-                    == label
             };
-            let mut labels = fields(&app["labels"]);
-            labels
-                .find(|(name, _)| is_it(name))?
-                .1
-                .as_str()
-                .map(str::to_owned)
+            let (_, value) = app.labels.iter().find(|(name, _)| as_variable(name) == label)?;
+            Some(value.clone())
         }
     }
 }

@@ -1,16 +1,17 @@
 //! Passwords that are stored outside an app: Marathon's secrets, and credentials of registries.
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::Fetch;
 use serde_json::{Value, json};
 
-use crate::marathon::downgrade::source_of;
-use crate::output::json::items;
+use super::workload::Container;
 
 /// Name of the Secret with the credentials of the registry.
 const REGISTRY: &str = "registry";
 
 /// The secrets that an app has in Marathon. They become entries of a single Secret.
 pub struct Credentials<'a> {
-    secrets: &'a Value,
+    app: &'a App,
     secret: String,
 }
 
@@ -24,42 +25,42 @@ pub struct Entry<'a> {
 
 impl<'a> Credentials<'a> {
     /// The secrets of an app with this name.
-    pub fn new(app: &'a Value, name: &str) -> Self {
+    pub fn new(app: &'a App, name: &str) -> Self {
         Self {
-            secrets: &app["secrets"],
+            app,
             secret: format!("{name}-secrets"),
         }
     }
 
     /// The entry that replaces a secret.
-    pub fn entry(&self, name: &Value) -> Option<Entry<'_>> {
+    pub fn entry(&self, name: &str) -> Entry<'_> {
         let is_valid = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-        let key = name.as_str()?.replace(|c: char| !is_valid(c), "-");
-        let (secret, source) = (&self.secret, source_of(self.secrets, name));
+        let key = name.replace(|c: char| !is_valid(c), "-");
+        let declared = self.app.secrets.get(name);
+        let (secret, source) = (&self.secret, declared.map_or(name, |declared| &declared.source));
         let remark = format!(
             "the entry {key} of the Secret {secret}, which you have to create: it was Marathon's secret {source}"
         );
-        Some(Entry { secret, key, remark })
+        Entry { secret, key, remark }
     }
 }
 
 /// Whether a fetched file contains credentials of a registry, such as `docker.tar.gz`.
-pub fn is_registry_password(fetched: &Value) -> bool {
-    let uri = fetched["uri"].as_str().or(fetched.as_str()).unwrap_or_default();
+pub fn is_registry_password(fetched: &Fetch) -> bool {
+    let uri = fetched.uri.as_str();
     let (folder, file) = uri.rsplit_once('/').unwrap_or(("", uri));
     let names = ["docker.tar.gz", "docker.tgz", "docker.tar", "dockercfg"];
     names.iter().any(|name| file.ends_with(name)) || folder.ends_with(".docker")
 }
 
 /// Makes the pod use credentials for the registry of an app's image, if the app did.
-pub fn set_pull_secrets(pod: &mut Value, app: &Value, remarks: &mut Vec<String>) {
-    let docker = &app["container"]["docker"];
-    let mut fetched = items(&app["fetch"]).chain(items(&app["uris"]));
-    if !fetched.any(is_registry_password) && docker["pullConfig"].is_null() && docker["credential"].is_null()
-    {
+pub fn set_pull_secrets(pod: &mut Value, container: &Container, remarks: &mut Vec<String>) {
+    let app = &container.app;
+    let has_password = container.has_registry_credential || app.pull_secret().is_some();
+    if !has_password && !app.fetch.iter().any(is_registry_password) {
         return;
     }
-    let server = docker["image"].as_str().and_then(|image| image.split_once('/'));
+    let server = app.docker().and_then(|docker| docker.image.split_once('/'));
     let server = server
         .map(|(server, _)| server)
         .filter(|server| server.contains(['.', ':']));

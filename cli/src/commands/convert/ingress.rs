@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesoscloud_marathon_api::app::App;
 use serde_json::{Value, json};
 
 use super::ports::Port;
 use super::remarks::listed;
-use crate::output::json::fields;
 
 /// Labels of marathon-lb that are converted, or need no equivalent, after `HAPROXY_` and the index of a port.
 const READ: [&str; 6] = ["VHOST", "PATH", "GROUP", "PORT", "MODE", "ENABLED"];
@@ -28,7 +28,7 @@ struct Route {
 
 /// The Ingress that replaces the load balancer of an app, if there was one.
 pub fn ingress(
-    app: &Value,
+    app: &App,
     ports: &[Port],
     name: &str,
     labels: &Value,
@@ -89,16 +89,16 @@ pub fn ingress(
 
 /// Reads the labels of marathon-lb. It serves apps with a group: under their hosts, otherwise at their service ports. Only with the group `*`
 /// does it serve the others too.
-fn marathon_lb(app: &Value, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Route> {
-    let labels = &app["labels"];
+fn marathon_lb(app: &App, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Route> {
+    let labels = &app.labels;
     let (mut routes, mut balanced) = (Vec::new(), Vec::new());
     for (index, port) in ports.iter().enumerate() {
-        let label = |name: &str| labels[format!("HAPROXY_{index}_{name}")].as_str();
+        let label = |name: &str| labels.get(&format!("HAPROXY_{index}_{name}")).map(String::as_str);
         let is_yes = |text: &str| ["true", "t", "yes", "y"].contains(&text.to_lowercase().as_str());
         if label("ENABLED").is_some_and(|enabled| !is_yes(enabled)) {
             continue;
         }
-        let group = label("GROUP").or(labels["HAPROXY_GROUP"].as_str());
+        let group = label("GROUP").or(labels.get("HAPROXY_GROUP").map(String::as_str));
         let group = group.filter(|group| !group.trim().is_empty());
         let hosts = label("VHOST").map_or_else(Vec::new, hosts);
         let paths = label("PATH").map(|path| (path.to_owned(), "Prefix"));
@@ -117,7 +117,7 @@ fn marathon_lb(app: &Value, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Ro
                 ));
             }
         } else if !is_named {
-            balanced.push(port.service);
+            balanced.push(port.balanced.unwrap_or(port.service));
         } else if is_valid(&route) {
             routes.push(route);
         } else {
@@ -132,7 +132,7 @@ fn marathon_lb(app: &Value, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Ro
             listed(&balanced)
         ));
     }
-    let others = fields(labels).map(|(name, _)| name.as_str()).filter(|name| {
+    let others = labels.keys().map(String::as_str).filter(|name| {
         let setting = name.strip_prefix("HAPROXY_").unwrap_or("VHOST");
         let setting = setting.trim_start_matches(|c: char| c.is_ascii_digit() || c == '_');
         !READ.contains(&setting) && !setting.starts_with("DEPLOYMENT_")
@@ -142,10 +142,10 @@ fn marathon_lb(app: &Value, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Ro
 }
 
 /// Reads the labels of Traefik 1 and 2, in which capital letters mean nothing.
-fn traefik(app: &Value, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Route> {
-    let labels = fields(&app["labels"]).filter_map(|(name, value)| {
+fn traefik(app: &App, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Route> {
+    let labels = app.labels.iter().filter_map(|(name, value)| {
         let name = name.to_lowercase();
-        Some((name.strip_prefix("traefik.")?.to_owned(), value.as_str()?))
+        Some((name.strip_prefix("traefik.")?.to_owned(), value.as_str()))
     });
     let labels: BTreeMap<_, _> = labels.collect();
     let is_no = |text: &&str| ["false", "f", "0"].contains(&text.to_lowercase().as_str());
@@ -260,7 +260,7 @@ fn add_others(labels: &[&str], remarks: &mut Vec<String>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::convert::ports::ports;
+    use crate::commands::convert::workload::Workload;
 
     #[test]
     fn labels_of_load_balancers_lead_to_the_same_port() {
@@ -326,7 +326,8 @@ mod tests {
             let mappings = json!([{"containerPort": 80, "servicePort": 10080}, {"containerPort": 90, "servicePort": 10090}]);
             let app = json!({"labels": labels, "container": {"docker": {"network": "BRIDGE", "portMappings": mappings}}});
             let mut remarks = Vec::new();
-            let ingress = ingress(&app, &ports(&app), "web", &json!({}), &mut remarks).unwrap_or_default();
+            let Workload { app, ports, .. } = Workload::from_app(app).unwrap();
+            let ingress = ingress(&app, &ports, "web", &json!({}), &mut remarks).unwrap_or_default();
             let rules = ingress["spec"]["rules"].as_array().cloned().unwrap_or_default();
             let routes = rules.iter().flat_map(|rule| {
                 let paths = rule["http"]["paths"].as_array().unwrap();

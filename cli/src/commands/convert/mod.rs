@@ -3,14 +3,17 @@
 mod constraints;
 mod container;
 mod credentials;
+mod fields;
 mod folder;
 mod ingress;
 mod objects;
 mod pod;
+mod pod_fields;
 mod ports;
 mod probes;
 mod remarks;
 mod services;
+mod strategy;
 mod volumes;
 mod workload;
 
@@ -18,8 +21,10 @@ use std::path::PathBuf;
 
 use anyhow::{Error, Result, anyhow, bail};
 use clap::Args;
-use k8s_openapi::api::core::v1::{EnvFromSource, SecretEnvSource};
-use serde_json::{Map, Value, json};
+use mesoscloud_crds::spec::Implementation;
+use mesoscloud_marathon_api::app::App as Model;
+use mesoscloud_marathon_api::definition::EnvValue;
+use serde_json::json;
 
 use self::folder::{Folder, Output, TITLE};
 use self::objects::{Converted, convert};
@@ -27,12 +32,11 @@ use self::services::Services;
 use self::workload::Workload;
 use crate::cluster::cloud::Selection;
 use crate::marathon::apps::App;
-use crate::marathon::definition::definition;
+use crate::marathon::definition::{definition, without_defaults};
 use crate::marathon::names::Names;
 use crate::marathon::schema::is_pod;
 use crate::marathon::secrets::{Secrets, secret_name};
-use crate::marathon::source::{Source, only};
-use crate::output::json::fields;
+use crate::marathon::source::{Manifests, Source, only};
 use crate::output::yaml::{comment, document};
 
 /// Options of `convert`.
@@ -54,7 +58,7 @@ impl Convert {
     pub async fn run(&self, selection: &Selection) -> Result<()> {
         let mut obstacles = Vec::new();
         if let Some(folder) = &self.to {
-            let environments = self.source.environments(selection).await?;
+            let environments = self.source.environments(selection, Manifests::Read).await?;
             let mut folder = Folder::new(folder, &self.secrets);
             let message = |error: Error| format!("{error:#}");
             let mut has_secrets = false;
@@ -74,7 +78,7 @@ impl Convert {
                     .unknown(environments.iter().flat_map(|environment| &environment.apps)),
             );
         } else {
-            let apps = only(self.source.environments(selection).await?);
+            let apps = only(self.source.environments(selection, Manifests::Read).await?);
             let apps = apps.map_err(|error| anyhow!("{error}, or convert them all with --to FOLDER"))?;
             let outputs = self.convert(&apps, &mut obstacles);
             let secrets: Vec<_> = outputs
@@ -102,81 +106,96 @@ impl Convert {
         let workloads: Vec<_> = workloads.collect();
         let mut services = Services::default();
         for (app, name, workload) in &workloads {
-            let is_converted = self.source.has(app) && convert(workload, name).is_ok();
-            services.add(workload, name, is_converted);
+            if let Ok(workload) = workload {
+                services.add(
+                    workload,
+                    name,
+                    self.source.has(app) && convert(workload, name).is_ok(),
+                );
+            }
         }
-        let selected = workloads.into_iter().filter(|(app, ..)| self.source.has(app));
-        let output = |(app, name, mut workload): (&App, String, Workload)| {
-            let (mut secrets, mut remarks) = (Vec::new(), Vec::new());
-            let is_single = workload.containers.len() == 1;
-            for container in &mut workload.containers {
-                remarks.extend(on_shared_variables(app, &container.app, &services));
-                remarks.extend(services.replace_addresses(&mut container.app));
-                let declared = app.declared.as_ref().map(|declared| &declared.spec.config_from);
-                container.config_from = declared.cloned().unwrap_or_default();
-                let owner = if is_single {
-                    name.clone()
-                } else {
-                    format!("{name}-{}", container.name)
-                };
-                let secret_name = secret_name(&owner, &container.config_from);
-                if let Some(secret) = self.secrets.take(&mut container.app, &secret_name) {
-                    secrets.push(secret);
-                    let secret_ref = Some(SecretEnvSource {
-                        name: secret_name,
-                        ..SecretEnvSource::default()
-                    });
-                    container.config_from.push(EnvFromSource {
-                        secret_ref,
-                        ..EnvFromSource::default()
-                    });
-                }
+        let mut outputs = Vec::new();
+        for (app, name, workload) in workloads.into_iter().filter(|(app, ..)| self.source.has(app)) {
+            match workload.and_then(|workload| self.output(app, name, workload, &services)) {
+                Ok(output) => outputs.push(output),
+                Err(obstacle) => obstacles.push(format!(
+                    "{} cannot run on Kubernetes as it is: {obstacle}",
+                    app.id()
+                )),
             }
-            match convert(&workload, &name) {
-                Ok(Converted {
-                    objects,
-                    remarks: others,
-                }) => {
-                    remarks.extend(others);
-                    let remarks = remarks.iter().map(|remark| comment(&format!("- {remark}")));
-                    let yaml = [comment(&format!("{TITLE}{}", app.id()))].into_iter();
-                    let yaml = yaml.chain(remarks).chain(objects.iter().map(document)).collect();
-                    Some(Output { name, yaml, secrets })
-                }
-                Err(obstacle) => {
-                    obstacles.push(format!(
-                        "{} cannot run on Kubernetes as it is: {obstacle}",
-                        app.id()
-                    ));
-                    None
-                }
+        }
+        outputs
+    }
+
+    /// The objects of one app with their comments, or why there are none.
+    fn output(
+        &self,
+        app: &App,
+        name: String,
+        mut workload: Workload,
+        services: &Services,
+    ) -> Result<Output, String> {
+        let (mut secrets, mut remarks) = (Vec::new(), Vec::new());
+        let is_single = workload.containers.len() == 1;
+        for container in &mut workload.containers {
+            remarks.extend(on_shared_variables(app, &container.app, services));
+            remarks.extend(services.replace_addresses(&mut container.app));
+            let declared = app.declared.as_ref().map(|declared| &declared.spec.config_from);
+            container.config_from = declared.cloned().unwrap_or_default();
+            let owner = if is_single {
+                name.clone()
+            } else {
+                format!("{name}-{}", container.name)
+            };
+            let variables = container.app.env.iter().filter_map(|(name, value)| match value {
+                EnvValue::Text(text) => Some((name, text.as_str())),
+                EnvValue::Secret { .. } => None,
+            });
+            if let Some(secret) = self
+                .secrets
+                .collect(variables, &secret_name(&owner, &container.config_from))
+            {
+                container
+                    .app
+                    .env
+                    .retain(|name, _| !secret.entries.contains_key(name));
+                container.config_from.push(secret.source());
+                secrets.push(secret.to_json());
             }
-        };
-        selected.filter_map(output).collect()
+        }
+        let Converted {
+            objects,
+            remarks: others,
+        } = convert(&workload, &name)?;
+        let remarks = remarks
+            .iter()
+            .chain(&others)
+            .map(|remark| comment(&format!("- {remark}")));
+        let yaml = [comment(&format!("{TITLE}{}", app.id()))].into_iter();
+        let yaml = yaml.chain(remarks).chain(objects.iter().map(document)).collect();
+        Ok(Output { name, yaml, secrets })
     }
 }
 
-fn read(app: &App) -> Workload {
-    let definition = definition(app);
+fn read(app: &App) -> Result<Workload, String> {
+    // The original's defaults include those of our Marathon.
+    let definition = without_defaults(&definition(app), &Implementation::Mesosphere);
     if is_pod(&definition) {
-        return pod::read(&definition);
+        return pod::read(definition).map_err(|error| error.to_string());
     }
-    let mut workload = Workload::from_app(definition);
+    let mut workload = Workload::from_app(definition).map_err(|error| error.to_string())?;
     if let Some(declared) = &app.declared {
         workload.keep_service_of(declared);
     }
-    workload
+    Ok(workload)
 }
 
-/// Remarks on addresses of the old estate in variables that come from Secrets and ConfigMaps, where they stay as they are. `own` has the
+/// Remarks on addresses of the old cluster in variables that come from Secrets and ConfigMaps, where they stay as they are. `own` has the
 /// app's other variables.
-fn on_shared_variables(app: &App, own: &Value, services: &Services) -> Vec<String> {
-    let shared = fields(&app.shown["env"]).filter(|(name, _)| own["env"][*name].is_null());
-    let shared: Map<_, _> = shared
-        .map(|(name, value)| (name.clone(), value.clone()))
-        .collect();
-    let remarks = services.replace_addresses(&mut json!({"env": shared}));
-    let remarks = remarks.into_iter();
+fn on_shared_variables(app: &App, own: &Model, services: &Services) -> Vec<String> {
+    let mut shared = Model::read_unchecked(&json!({"env": app.shown["env"]})).unwrap_or_default();
+    shared.env.retain(|name, _| !own.env.contains_key(name));
+    let remarks = services.replace_addresses(&mut shared).into_iter();
     remarks
         .map(|remark| format!("{remark}; the value comes from a Secret or ConfigMap: change it there"))
         .collect()

@@ -11,7 +11,8 @@ use super::container::container;
 use super::credentials::{Credentials, set_pull_secrets};
 use super::ingress::ingress;
 use super::ports::Port;
-use super::remarks::{annotations, on_fields, on_network};
+use super::remarks::{annotations, on_fields, on_network, on_ports};
+use super::strategy::strategy;
 use super::volumes::Volumes;
 use super::workload::Workload;
 use crate::marathon::secrets::warning;
@@ -34,13 +35,9 @@ pub fn convert(workload: &Workload, name: &str) -> Result<Converted, String> {
         .collect();
     let parts = || workload.containers.iter().map(|container| &container.app);
     remarks.extend([app].into_iter().chain(parts()).flat_map(on_fields));
-    let mut variables = workload
-        .containers
-        .iter()
-        .flat_map(|container| container.variables.keys());
-    let variable = variables.find(|name| *name == "PORT0" || name.starts_with("ENDPOINT_"));
-    remarks.extend(on_network(app, variable.map(String::as_str)));
-    remarks.extend(parts().filter_map(warning));
+    remarks.extend(on_network(workload));
+    remarks.extend(on_ports(workload));
+    remarks.extend(parts().filter_map(|part| warning(&part.to_json())));
     let credentials = Credentials::new(app, name);
     let labels = json!({NAME_LABEL: name});
     // Marathon's apps have no variables of other apps, such as REDIS_PORT=tcp://10.96.0.7:6379.
@@ -49,18 +46,18 @@ pub fn convert(workload: &Workload, name: &str) -> Result<Converted, String> {
     for part in &workload.containers {
         let ports = &workload.ports[part.ports.clone()];
         let mut container = container(part, ports, &credentials, &mut remarks)?;
-        let mounts = volumes.mount(&part.app, &credentials, &mut remarks)?;
+        let mounts = volumes.mount(part, &credentials, &mut remarks)?;
         if !mounts.is_empty() {
             container["volumeMounts"] = json!(mounts);
         }
-        set_pull_secrets(&mut pod, &part.app, &mut remarks);
+        set_pull_secrets(&mut pod, part, &mut remarks);
         containers.push(container);
     }
     pod["containers"] = json!(containers);
     let periods = workload
         .containers
         .iter()
-        .filter_map(|part| part.app["taskKillGracePeriodSeconds"].as_u64());
+        .filter_map(|part| part.app.task_kill_grace_period_seconds);
     if let Some(longest) = periods.max() {
         pod["terminationGracePeriodSeconds"] = json!(longest);
     }
@@ -69,7 +66,7 @@ pub fn convert(workload: &Workload, name: &str) -> Result<Converted, String> {
     }
     set_constraints(&mut pod, app, &labels, &mut remarks);
 
-    let instances = app["instances"].as_u64().unwrap_or(1);
+    let instances = app.instances;
     let mut object = json!({
         "apiVersion": "apps/v1", "kind": "Deployment",
         "metadata": {"name": name, "labels": labels, "annotations": annotations(app, &mut remarks)},
@@ -80,13 +77,7 @@ pub fn convert(workload: &Workload, name: &str) -> Result<Converted, String> {
     });
     let spec = &mut object["spec"];
     if volumes.templates.is_empty() {
-        // Only one node at a time can use a disk.
-        let is_exclusive = !volumes.claims.is_empty();
-        spec["strategy"] = if is_exclusive {
-            json!({"type": "Recreate"})
-        } else {
-            strategy(app)
-        };
+        spec["strategy"] = strategy(app, !volumes.claims.is_empty(), &mut remarks);
     } else {
         spec["serviceName"] = json!(name);
         spec["volumeClaimTemplates"] = json!(volumes.templates);
@@ -126,16 +117,4 @@ fn service(ports: &[Port], name: &str, labels: &Value) -> Option<Value> {
         "spec": {"selector": labels, "ports": ports},
     });
     (!ports.is_empty()).then_some(service)
-}
-
-pub fn strategy(app: &Value) -> Value {
-    let percent = |field: &str| (app["upgradeStrategy"][field].as_f64().unwrap_or(1.0) * 100.0).round();
-    let (healthy, over) = (percent("minimumHealthCapacity"), percent("maximumOverCapacity"));
-    // Kubernetes needs room for at least one step; Marathon makes room automatically.
-    let unavailable = if healthy >= 100.0 && over == 0.0 {
-        json!(1)
-    } else {
-        json!(format!("{}%", 100.0 - healthy))
-    };
-    json!({"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": unavailable, "maxSurge": format!("{over}%")}})
 }

@@ -2,166 +2,211 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use mesoscloud_common::app::ports::PortFields;
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::constraint::Constraint;
+use mesoscloud_marathon_api::definition::{
+    self as model, CheckProtocol, CommandValue, ContainerKind, Docker, HealthCheck, PortMapping,
+    PortProtocol, Scheme, Volume, VolumeMode,
+};
+use serde::de::Error as _;
+use serde_json::{Error, Value};
 
-use super::ports::ports;
-use super::workload::{Container, Workload};
-use crate::marathon::downgrade::unify_network;
-use crate::marathon::schema::{LOST, take};
-use crate::output::json::{fields, is_empty, items};
+use super::pod_fields::{Endpoint, Pod, PodContainer};
+use super::workload::{Container, Mount, Workload};
+use crate::marathon::schema::POD;
+use crate::marathon::schema::fields::{has, take};
 
-/// Reads the definition of a pod.
-pub fn read(pod: &Value) -> Workload {
-    let (scheduling, placement) = (&pod["scheduling"], &pod["scheduling"]["placement"]);
-    let constraints = items(&placement["constraints"]);
-    let constraints =
-        constraints.map(|rule| ["fieldName", "operator", "value"].map(|part| rule[part].clone()));
-    let on_node = json!([{"mode": "host"}]);
-    let networks = if is_empty(&pod["networks"]) {
-        &on_node
-    } else {
-        &pod["networks"]
-    };
-    let endpoints = || items(&pod["containers"]).flat_map(|container| items(&container["endpoints"]));
-    let mut app = json!({
-        "id": pod["id"], "labels": pod["labels"], "secrets": pod["secrets"], "networks": networks,
-        "instances": pod["scaling"]["instances"], "constraints": constraints.collect::<Vec<_>>(),
-        "acceptedResourceRoles": placement["acceptedResourceRoles"], "upgradeStrategy": scheduling["upgrade"],
-        "unreachableStrategy": scheduling["unreachableStrategy"],
-        "container": {"docker": {}, "portMappings": endpoints().map(mapping).collect::<Value>()},
-    });
-    unify_network(&mut app);
-    // Only apps get a port that they do not define.
-    if endpoints().next().is_none() {
-        app["ports"] = json!([]);
-    }
-    let ports = ports(&app);
+/// Reads the definition of a pod, which has no nulls.
+pub fn read(mut definition: Value) -> serde_json::Result<Workload> {
+    let lost = take(&mut definition, |path| has(&POD, path))
+        .into_keys()
+        .collect();
+    let pod: Pod = serde_json::from_value(definition)?;
+    let app = common_settings(&pod)?;
+    let fields = PortFields::of(app.to_json());
+    let ports = fields.ports();
     let numbers = ports.iter().map(|port| port.container);
-    let variables: BTreeMap<_, _> = endpoints().zip(numbers).flat_map(variables).collect();
+    let variables: BTreeMap<_, _> = pod.endpoints().zip(numbers).flat_map(variables).collect();
     let mut next = 0;
-    let containers = items(&pod["containers"]).map(|container| {
+    let containers = pod.containers.iter().map(|container| {
         let first = next;
-        next += items(&container["endpoints"]).count();
-        let name = container["name"].as_str().unwrap_or("app").to_owned();
+        next += container.endpoints.len();
+        let name = container.name.clone().unwrap_or_else(|| "app".to_owned());
         let mut variables = variables.clone();
         variables.insert("MARATHON_CONTAINER_ID".to_owned(), name.clone());
         Container {
             name,
-            app: as_app(pod, container, &app),
+            app: own_settings(&pod, container),
+            mounts: mounts(&pod, container),
+            overrides_entrypoint: container.exec.override_entrypoint,
             ports: first..next,
             variables,
-            config_from: Vec::new(),
+            ..Container::default()
         }
     });
-    Workload {
+    Ok(Workload {
         containers: containers.collect(),
         app,
         ports,
-        lost: take(&mut pod.clone(), LOST).into_keys().collect(),
-        has_service: false,
-    }
+        declared_ports: fields.declared().collect(),
+        lost,
+        ..Workload::default()
+    })
+}
+
+/// What concerns all containers, as an app.
+fn common_settings(pod: &Pod) -> serde_json::Result<App> {
+    let (scheduling, placement) = (&pod.scheduling, &pod.scheduling.placement);
+    let constraints = placement.constraints.iter().map(|rule| {
+        let words = [&rule.field_name, &rule.operator].into_iter().chain(&rule.value);
+        Constraint::try_from(words.cloned().collect::<Vec<_>>()).map_err(Error::custom)
+    });
+    Ok(App {
+        id: pod.id.clone(),
+        labels: pod.labels.clone(),
+        secrets: pod.secrets.clone(),
+        networks: pod.networks.clone(),
+        instances: pod.scaling.instances.unwrap_or(1),
+        constraints: constraints.collect::<Result<_, _>>()?,
+        accepted_resource_roles: placement.accepted_resource_roles.clone(),
+        upgrade_strategy: scheduling.upgrade.clone(),
+        unreachable_strategy: scheduling.unreachable_strategy.clone(),
+        container: Some(model::Container {
+            port_mappings: Some(pod.endpoints().map(mapping).collect()),
+            ..model::Container::default()
+        }),
+        ..App::default()
+    })
 }
 
 /// The variables for an endpoint (Marathon 1.9, TaskGroupBuilder.scala).
-fn variables((endpoint, port): (&Value, u64)) -> impl Iterator<Item = (String, String)> {
-    let name = endpoint["name"].as_str().unwrap_or_default().to_uppercase();
+fn variables((endpoint, port): (&Endpoint, u64)) -> impl Iterator<Item = (String, String)> {
+    let name = endpoint.name.as_deref().unwrap_or_default().to_uppercase();
     let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-    let on_node = (!endpoint["hostPort"].is_null()).then_some("EP_HOST");
+    let on_node = endpoint.host_port.map(|_| "EP_HOST");
     let kinds = ["ENDPOINT", "EP_CONTAINER"].into_iter().chain(on_node);
     kinds.map(move |kind| (format!("{kind}_{name}"), port.to_string()))
 }
 
-/// An endpoint as a port mapping.
-fn mapping(endpoint: &Value) -> Value {
-    let protocols: Vec<_> = items(&endpoint["protocol"]).filter_map(Value::as_str).collect();
-    let port = &endpoint["containerPort"];
-    json!({
-        "containerPort": if port.is_null() { &endpoint["hostPort"] } else { port }, "hostPort": endpoint["hostPort"],
-        "protocol": if protocols.is_empty() { "tcp".to_owned() } else { protocols.join(",") },
-        "name": endpoint["name"], "labels": endpoint["labels"],
-    })
+fn mapping(endpoint: &Endpoint) -> PortMapping {
+    // An endpoint can also name protocols on top of TCP, such as HTTP.
+    let is_udp = |protocol: &String| protocol.eq_ignore_ascii_case("udp");
+    let protocol = match &endpoint.protocol[..] {
+        all if !all.iter().any(is_udp) => PortProtocol::Tcp,
+        all if all.iter().all(is_udp) => PortProtocol::Udp,
+        [first, ..] if is_udp(first) => PortProtocol::UdpTcp,
+        _ => PortProtocol::TcpUdp,
+    };
+    PortMapping {
+        container_port: endpoint.container_port.or(endpoint.host_port).unwrap_or(0),
+        host_port: endpoint.host_port,
+        protocol,
+        name: endpoint.name.clone(),
+        labels: endpoint.labels.clone(),
+        ..PortMapping::default()
+    }
 }
 
-/// A container in the format of an app. `whole` is the pod in that format.
-fn as_app(pod: &Value, container: &Value, whole: &Value) -> Value {
-    let (image, command) = (&container["image"], &container["exec"]["command"]);
-    let resources = &container["resources"];
-    let mut env = json!({});
-    for (name, value) in fields(&pod["environment"]).chain(fields(&container["environment"])) {
-        env[name] = value.clone();
-    }
-    let volumes = items(&container["volumeMounts"]).map(|mount| {
-        let name = &mount["name"];
-        let mut volume = items(&pod["volumes"])
-            .find(|volume| volume["name"] == *name)
-            .cloned()
-            .unwrap_or_default();
-        volume["name"] = name.clone();
-        volume["containerPath"] = mount["mountPath"].clone();
-        volume["hostPath"] = volume["host"].take();
-        volume["mode"] = json!(if mount["readOnly"] == true { "RO" } else { "RW" });
-        volume
-    });
-    let user = if container["user"].is_null() {
-        &pod["user"]
-    } else {
-        &container["user"]
+/// What concerns only one container, as an app.
+#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // The period is not negative, and a huge one saturates.
+fn own_settings(pod: &Pod, container: &PodContainer) -> App {
+    let (image, command, resources) = (&container.image, &container.exec.command, &container.resources);
+    let mut env = pod.environment.clone();
+    env.extend(container.environment.clone());
+    let docker = Docker {
+        image: image.id.clone(),
+        force_pull_image: image.force_pull,
+        pull_config: image.pull_config.clone(),
+        ..Docker::default()
     };
-    let period = container["lifecycle"]["killGracePeriodSeconds"].as_f64();
-    let network = &whole["container"]["docker"]["network"];
-    let mut app = json!({
-        "id": pod["id"], "cmd": command["shell"], "args": command["argv"], "env": env, "user": user,
-        "overrideEntrypoint": container["exec"]["overrideEntrypoint"],
-        "cpus": resources["cpus"], "mem": resources["mem"], "fetch": container["artifacts"],
-        "container": {
-            "type": "MESOS", "volumes": volumes.collect::<Vec<_>>(),
-            "docker": {"image": image["id"], "forcePullImage": image["forcePull"], "pullConfig": image["pullConfig"], "network": network},
-        },
-        "ipAddress": whole["ipAddress"], "resourceLimits": container["resourceLimits"],
-    });
-    // Zero is the default.
-    for field in ["disk", "gpus"] {
-        if resources[field].as_f64().is_some_and(|amount| amount > 0.0) {
-            app[field] = resources[field].clone();
+    let period = container.lifecycle.kill_grace_period_seconds;
+    let defaults = App::default();
+    App {
+        id: pod.id.clone(),
+        cmd: command.shell.clone(),
+        args: command.argv.clone(),
+        env,
+        user: container.user.clone().or_else(|| pod.user.clone()),
+        cpus: resources.cpus.unwrap_or(defaults.cpus),
+        mem: resources.mem.unwrap_or(defaults.mem),
+        disk: resources.disk,
+        gpus: resources.gpus,
+        resource_limits: container.resource_limits,
+        fetch: container.artifacts.clone(),
+        task_kill_grace_period_seconds: period.map(|seconds| seconds.ceil() as u64),
+        health_checks: Vec::from_iter(health_check(container)).into(),
+        container: Some(model::Container {
+            kind: ContainerKind::Mesos,
+            docker: Some(docker),
+            ..model::Container::default()
+        }),
+        ..defaults
+    }
+}
+
+fn mounts(pod: &Pod, container: &PodContainer) -> Vec<Mount> {
+    let mounts = container.volume_mounts.iter().map(|mount| {
+        let source = pod.volumes.iter().find(|volume| volume.name == mount.name);
+        let source = source.cloned().unwrap_or_default();
+        let volume = Volume {
+            container_path: mount.mount_path.clone(),
+            host_path: source.host,
+            persistent: source.persistent,
+            secret: source.secret,
+            mode: Some(if mount.read_only {
+                VolumeMode::Ro
+            } else {
+                VolumeMode::Rw
+            }),
+        };
+        Mount {
+            name: mount.name.clone(),
+            volume,
+            external: None,
         }
-    }
-    if let Some(period) = period {
-        app["taskKillGracePeriodSeconds"] =
-            json!(format!("{:.0}", period.ceil()).parse::<u64>().unwrap_or_default());
-    }
-    if !container["healthCheck"].is_null() {
-        app["healthChecks"] = json!([health_check(container)]);
-    }
-    app
+    });
+    mounts.collect()
 }
 
-fn health_check(container: &Value) -> Value {
-    let mut check = container["healthCheck"].clone();
-    let (http, tcp, command) = (
-        check["http"].take(),
-        check["tcp"].take(),
-        check["exec"]["command"].take(),
-    );
-    let index =
-        |endpoint: &Value| items(&container["endpoints"]).position(|known| known["name"] == *endpoint);
-    let (protocol, endpoint) = if http.is_object() {
-        check["path"] = http["path"].clone();
-        let scheme = http["scheme"].as_str().unwrap_or("HTTP");
-        (format!("MESOS_{scheme}"), &http["endpoint"])
-    } else if tcp.is_object() {
-        ("MESOS_TCP".to_owned(), &tcp["endpoint"])
+fn health_check(container: &PodContainer) -> Option<HealthCheck> {
+    let given = container.health_check.as_ref()?;
+    let mut check = given.timing.clone();
+    let endpoint = if let Some(http) = &given.http {
+        check.path.clone_from(&http.path);
+        check.protocol = match http.scheme {
+            Scheme::Http => CheckProtocol::MesosHttp,
+            Scheme::Https => CheckProtocol::MesosHttps,
+        };
+        http.endpoint.as_ref()
+    } else if let Some(tcp) = &given.tcp {
+        check.protocol = CheckProtocol::MesosTcp;
+        tcp.endpoint.as_ref()
     } else {
-        let words = items(&command["argv"])
-            .filter_map(Value::as_str)
-            .collect::<Vec<_>>()
-            .join(" ");
-        check["command"] = json!({"value": command["shell"].as_str().unwrap_or(&words)});
-        ("COMMAND".to_owned(), &Value::Null)
+        let command = &given.exec.command;
+        let value = command.shell.clone().unwrap_or_else(|| {
+            let words = command.argv.iter().map(|word| quoted(word));
+            words.collect::<Vec<_>>().join(" ")
+        });
+        check.command = Some(CommandValue { value });
+        check.protocol = CheckProtocol::Command;
+        None
     };
-    check["protocol"] = json!(protocol);
-    if !is_empty(endpoint) {
+    check.port_index = endpoint.map(|name| {
+        let mut endpoints = container.endpoints.iter();
         // If there is no such endpoint, no port has this index.
-        check["portIndex"] = json!(index(endpoint).unwrap_or(usize::from(u16::MAX)));
+        endpoints
+            .position(|known| known.name.as_ref() == Some(name))
+            .unwrap_or(usize::MAX)
+    });
+    Some(check)
+}
+
+/// An argument as a word for the shell.
+fn quoted(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:".contains(c);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_owned();
     }
-    check
+    format!("'{}'", word.replace('\'', r"'\''"))
 }

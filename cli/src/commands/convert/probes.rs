@@ -1,14 +1,17 @@
 //! Converts health checks to probes.
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::{
+    CheckProtocol, ContainerKind, HealthCheck, IpProtocol, NetworkMode,
+};
 use serde_json::{Value, json};
 
 use super::ports::Port;
-use crate::output::json::items;
 
 /// A health check in Marathon decides whether a task is ready, kills it after too many failures, and has a grace period before the first
 /// success. Kubernetes needs three probes for this.
-pub fn set_probes(container: &mut Value, app: &Value, ports: &[Port], remarks: &mut Vec<String>) {
-    let mut checks = items(&app["healthChecks"]);
+pub fn set_probes(container: &mut Value, app: &App, ports: &[Port], remarks: &mut Vec<String>) {
+    let mut checks = app.health_checks.iter();
     let Some(check) = checks.next() else {
         return;
     };
@@ -18,43 +21,44 @@ pub fn set_probes(container: &mut Value, app: &Value, ports: &[Port], remarks: &
                 .to_owned(),
         );
     }
-    if check["ignoreHttp1xx"] == true {
+    if check.ignore_http1xx == Some(true) {
         remarks.push("an answer with a status of 100 to 199 now counts as a failed health check".to_owned());
     }
-    // In newer versions Mesos can run the same checks.
-    let protocol = check["protocol"].as_str().unwrap_or("HTTP");
-    let protocol = protocol.trim_start_matches("MESOS_");
-    let mut probe = match (protocol, checked_port(check, app, ports)) {
-        ("COMMAND", _) => {
-            let command = check["command"]["value"].as_str().unwrap_or_default();
+    if check.ip_protocol == IpProtocol::V6 {
+        remarks.push("its health check used IPv6, and now uses the first address of the pod".to_owned());
+    }
+    let mut probe = match (check.protocol, checked_port(check, app, ports)) {
+        (CheckProtocol::Command, _) => {
+            let command = check.command.as_ref().map_or("", |command| &command.value);
             json!({"exec": {"command": ["/bin/sh", "-c", unexpanded(&as_docker_runs(command, app))]}})
         }
         (_, None) => {
-            remarks.push(match &check["port"] {
-                Value::Null => "its health check is left out, because the app does not define the port".to_owned(),
-                port => format!("its health check is left out, because it uses port {port} of the node, which belongs to none of the app's ports"),
+            remarks.push(match check.port {
+                None => "its health check is left out, because the app does not define the port".to_owned(),
+                Some(port) => format!("its health check is left out, because it uses port {port} of the node, which belongs to none of the app's ports"),
             });
             return;
         }
-        ("TCP", port) => json!({"tcpSocket": {"port": port}}),
-        (scheme, port) => {
-            let path = check["path"].as_str().unwrap_or("/");
-            json!({"httpGet": {"path": path, "port": port, "scheme": scheme}})
-        }
+        (CheckProtocol::Tcp | CheckProtocol::MesosTcp, port) => json!({"tcpSocket": {"port": port}}),
+        (CheckProtocol::Http | CheckProtocol::MesosHttp, port) => request(check, port, "HTTP"),
+        (CheckProtocol::Https | CheckProtocol::MesosHttps, port) => request(check, port, "HTTPS"),
     };
-    let seconds = |field: &str, default| check[field].as_u64().unwrap_or(default).max(1);
-    let interval = seconds("intervalSeconds", 60);
+    let interval = check.interval_seconds.max(1);
     probe["periodSeconds"] = json!(interval);
-    probe["timeoutSeconds"] = json!(seconds("timeoutSeconds", 20));
+    probe["timeoutSeconds"] = json!(check.timeout_seconds.max(1));
     probe["failureThreshold"] = json!(1);
     container["readinessProbe"] = probe.clone();
-    let failures = check["maxConsecutiveFailures"].as_u64().unwrap_or(3);
+    let failures = u64::from(check.max_consecutive_failures);
     if failures > 0 {
         probe["failureThreshold"] = json!(failures);
         container["livenessProbe"] = probe.clone();
-        probe["failureThreshold"] = json!(seconds("gracePeriodSeconds", 300).div_ceil(interval) + failures);
+        probe["failureThreshold"] = json!(check.grace_period_seconds.max(1).div_ceil(interval) + failures);
         container["startupProbe"] = probe;
     }
+}
+
+fn request(check: &HealthCheck, port: Option<u64>, scheme: &str) -> Value {
+    json!({"httpGet": {"path": check.path.as_deref().unwrap_or("/"), "port": port, "scheme": scheme}})
 }
 
 /// Escapes a text for Kubernetes, which replaces `$(NAME)` by a variable and `$$` by a dollar.
@@ -67,8 +71,8 @@ pub fn unexpanded(text: &str) -> String {
 
 /// The command of a health check as Mesos runs it in a Docker container. Mesos quotes it a second time (Mesos 0.28.1,
 /// src/docker/executor.cpp), so commands contain escaped quotes.
-fn as_docker_runs(command: &str, app: &Value) -> String {
-    if app["container"]["type"] == "MESOS" || !command.contains(['"', '\\', '$', '`']) {
+fn as_docker_runs(command: &str, app: &App) -> String {
+    if app.container_kind() == Some(ContainerKind::Mesos) || !command.contains(['"', '\\', '$', '`']) {
         return command.to_owned();
     }
     format!("sh -c \" {command} \"")
@@ -76,15 +80,18 @@ fn as_docker_runs(command: &str, app: &Value) -> String {
 
 /// The port of the container that a health check uses. For Marathon, `port` is a port of the node (Marathon 1.1.1, HealthCheck.scala), which
 /// differs from the container's behind a bridge. For Mesos, it is a port of the container.
-fn checked_port(check: &Value, app: &Value, ports: &[Port]) -> Option<u64> {
-    let Some(port) = check["port"].as_u64() else {
-        let index = check["portIndex"].as_u64().unwrap_or_default();
-        return ports.get(usize::try_from(index).ok()?).map(|port| port.container);
+fn checked_port(check: &HealthCheck, app: &App, ports: &[Port]) -> Option<u64> {
+    let Some(port) = check.port.map(u64::from) else {
+        return ports
+            .get(check.port_index.unwrap_or(0))
+            .map(|port| port.container);
     };
-    let is_bridged =
-        app["container"]["docker"]["network"] == "BRIDGE" || ports.iter().any(|port| port.node.is_some());
-    let protocol = check["protocol"].as_str().unwrap_or_default();
-    if !is_bridged || protocol.starts_with("MESOS_") {
+    let has_bridge = app
+        .networks
+        .iter()
+        .any(|network| network.mode == NetworkMode::Bridge);
+    let is_bridged = has_bridge || ports.iter().any(|port| port.node.is_some());
+    if !is_bridged || !check.is_made_by_marathon() {
         return Some(port);
     }
     let known = ports.iter().find(|known| known.node == Some(port));

@@ -1,88 +1,125 @@
 //! Names everything that has no equivalent in Kubernetes, or another meaning.
 
+use mesoscloud_common::app::ports::{VIP, valid_port, virtual_address};
+use mesoscloud_marathon_api::app::{ANY_ROLE, App};
+use mesoscloud_marathon_api::definition::UnreachableStrategy;
 use serde_json::{Value, json};
 
 use super::credentials::is_registry_password;
-use super::ports::{labels, node_ports};
+use super::workload::Workload;
 use crate::marathon::secrets::without_secret;
-use crate::marathon::template::placeholder_inside;
-use crate::output::json::{fields, items};
+use crate::marathon::template::image_warning;
 
 /// Remarks on fields that have no equivalent.
-pub fn on_fields(app: &Value) -> Vec<String> {
-    let remark = |(field, value): (&String, &Value)| {
-        Some(match field.as_str() {
-            _ if value.is_null() => return None,
-            "fetch" | "uris" if items(value).all(is_registry_password) => return None,
-            "fetch" | "uris" => {
-                "Mesos fetched files into its sandbox: put them into the image, or fetch them in an init container"
-                    .to_owned()
-            }
-            "dependencies" => {
-                "it starts at the same time as its dependencies, and has to wait for them itself".to_owned()
-            }
-            "user" => "it runs as the image's user: securityContext.runAsUser sets another one, by number".to_owned(),
-            // These are the resources that belong to no role.
-            "acceptedResourceRoles" if items(value).any(|role| role == "*") => return None,
-            "acceptedResourceRoles" => {
-                format!("it ran on slaves with the roles {value}: choose its nodes with nodeSelector")
-            }
-            "disk" => "disk is left out: use resources.requests.ephemeral-storage".to_owned(),
-            "readinessChecks" => {
-                "readinessChecks are left out: add them to the readinessProbe".to_owned()
-            }
-            "resourceLimits" => format!("resourceLimits {value} are left out: use resources.limits"),
-            "unreachableStrategy" => {
-                "unreachableStrategy is left out: tolerations set how long pods stay on a lost node".to_owned()
-            }
-            _ => return None,
-        })
-    };
-    let mut remarks: Vec<_> = fields(app).filter_map(remark).collect();
-    let docker = &app["container"]["docker"];
-    let image = docker["image"].as_str().unwrap_or_default();
-    if image.contains('$') || placeholder_inside(image).is_some() {
-        remarks.push(format!(
-            "its image {image} contains a placeholder: fill in the template first"
-        ));
+pub fn on_fields(app: &App) -> Vec<String> {
+    let roles = app.accepted_resource_roles.as_deref().unwrap_or_default();
+    let (on_roles, on_limits) = (
+        format!(
+            "it ran on slaves with the roles {}: choose its nodes with nodeSelector",
+            json!(roles)
+        ),
+        format!(
+            "resourceLimits {} are left out: use resources.limits",
+            json!(app.resource_limits)
+        ),
+    );
+    let all = [
+        (
+            !roles.is_empty() && roles.iter().all(|role| role != ANY_ROLE),
+            on_roles.as_str(),
+        ),
+        (
+            !app.dependencies.is_empty(),
+            "it starts at the same time as its dependencies, and has to wait for them itself",
+        ),
+        (
+            app.disk > 0.0,
+            "disk is left out: use resources.requests.ephemeral-storage",
+        ),
+        (
+            !app.fetch.iter().all(is_registry_password),
+            "Mesos fetched files into its sandbox: put them into the image, or fetch them in an init container",
+        ),
+        (
+            !app.readiness_checks.is_empty(),
+            "readinessChecks are left out: add them to the readinessProbe",
+        ),
+        (app.resource_limits.is_some(), &on_limits),
+        (
+            app.unreachable_strategy != UnreachableStrategy::default(),
+            "unreachableStrategy is left out: tolerations set how long pods stay on a lost node",
+        ),
+        (
+            app.user.is_some(),
+            "it runs as the image's user: securityContext.runAsUser sets another one, by number",
+        ),
+    ];
+    let applying = all.into_iter().filter(|(applies, _)| *applies);
+    let mut remarks: Vec<_> = applying.map(|(_, remark)| remark.to_owned()).collect();
+    remarks.extend(image_warning(app));
+    for option in app.docker().iter().flat_map(|docker| &docker.parameters) {
+        let (key, value) = (json!(option.key), json!(without_secret(option)));
+        remarks.push(format!("Docker's option {key}: {value} is left out"));
     }
-    for option in items(&docker["parameters"]) {
+    remarks
+}
+
+/// Remarks on a network that was different.
+pub fn on_network(workload: &Workload) -> Vec<String> {
+    let (app, mut remarks) = (&workload.app, Vec::new());
+    if workload.is_isolated {
+        remarks.push("it had no network, and now has one: a NetworkPolicy can isolate it".to_owned());
+    } else if app.is_on_host_network() {
+        let mut variables = workload
+            .containers
+            .iter()
+            .flat_map(|container| container.variables.keys());
+        let first = variables.find(|name| *name == "PORT0" || name.starts_with("ENDPOINT_"));
+        let port = first
+            .map(|name| format!(": it has to listen on ${name}"))
+            .unwrap_or_default();
+        remarks.push(format!("it used the node's network, and now has its own{port}"));
+    }
+    for network in app.networks.iter().filter_map(|network| network.name.as_ref()) {
         remarks.push(format!(
-            "Docker's option {}: {} is left out",
-            option["key"],
-            json!(without_secret(option))
+            "it was in the network {network}, and is now in the cluster's network"
         ));
     }
     remarks
 }
 
-/// Remarks on a network that was different. `variable` is the one in which the app finds its first port, if it has any.
-pub fn on_network(app: &Value, variable: Option<&str>) -> Vec<String> {
-    let mut remarks = Vec::new();
-    let (docker, address) = (&app["container"]["docker"], &app["ipAddress"]);
-    // Mesos' default is the node's network.
-    if docker["network"] == "HOST" || docker["network"].is_null() && address.is_null() {
-        let port = variable
-            .map(|name| format!(": it has to listen on ${name}"))
-            .unwrap_or_default();
-        remarks.push(format!("it used the node's network, and now has its own{port}"));
-    }
-    if let Some(network) = address["networkName"].as_str() {
-        remarks.push(format!(
-            "it was in the network {network}, and is now in the cluster's network"
-        ));
-    }
-    let node_ports = node_ports(app);
+/// Remarks on the addresses at which its ports were reached.
+pub fn on_ports(workload: &Workload) -> Vec<String> {
+    let (app, mut remarks) = (&workload.app, Vec::new());
+    // `requirePorts` only applies to ports outside containers.
+    let declared = workload.declared_ports.iter();
+    let node_ports = declared.filter_map(|port| port.host_port.or(port.port.filter(|_| app.require_ports)));
+    let node_ports: Vec<_> = node_ports.filter(|port| *port > 0).collect();
     if !node_ports.is_empty() {
         remarks.push(format!(
             "it was reached at {} of its nodes, and is now reached through its Service: hostPort would keep that",
             listed(&node_ports)
         ));
     }
-    for (name, value) in labels(app) {
-        remarks.push(format!(
-            "the label {name}: {value} of its port is left out, because it is now reached through its Service"
-        ));
+    for (index, (declared, port)) in workload.declared_ports.iter().zip(&workload.ports).enumerate() {
+        let invalid = |name: &str, value: &Value| {
+            format!(
+                "the label {name}: {value} names no valid port, so its Service has port {}",
+                port.service
+            )
+        };
+        for (name, value) in &declared.labels {
+            if !name.starts_with(VIP) {
+                remarks.push(format!(
+                    "the label {name}: {value} of its port is left out, because it is now reached through its Service"
+                ));
+            } else if virtual_address(value).is_none_or(|(_, port)| port.is_none()) {
+                remarks.push(invalid(name, value));
+            }
+        }
+        let name = format!("HAPROXY_{index}_PORT");
+        let value = app.labels.get(&name).filter(|value| valid_port(value).is_none());
+        remarks.extend(value.map(|value| invalid(&name, &json!(value))));
     }
     remarks
 }
@@ -109,7 +146,7 @@ pub fn listed(ports: &[u64]) -> String {
 }
 
 /// Marathon's labels as annotations, whose names allow fewer characters.
-pub fn annotations(app: &Value, remarks: &mut Vec<String>) -> Value {
+pub fn annotations(app: &App, remarks: &mut Vec<String>) -> Value {
     let is_end = |c: char| c.is_ascii_alphanumeric();
     let is_part = |part: &str, others: &str| {
         let is_allowed = |c| is_end(c) || others.contains(c);
@@ -121,9 +158,9 @@ pub fn annotations(app: &Value, remarks: &mut Vec<String>) -> Value {
         is_domain && name.len() <= 63 && is_part(name, "-_.")
     };
     let mut annotations = json!({});
-    for (name, value) in fields(&app["labels"]) {
+    for (name, value) in &app.labels {
         if is_valid(name) {
-            annotations[name] = value.clone();
+            annotations[name] = json!(value);
         } else {
             remarks.push(format!(
                 "the label {name:?} is left out, because no annotation can have this name"

@@ -1,8 +1,8 @@
 //! Finds the Service that replaces an address of the old estate.
 
-use std::collections::BTreeMap;
+use mesoscloud_marathon_api::app::App;
 
-use serde_json::Value;
+use std::collections::BTreeMap;
 
 use super::workload::Workload;
 use crate::marathon::addresses::{Found, replace};
@@ -30,7 +30,7 @@ struct Service {
 impl Services {
     /// Adds the Service of an app.
     pub fn add(&mut self, workload: &Workload, name: &str, is_converted: bool) {
-        let id = workload.app["id"].as_str().unwrap_or_default();
+        let id = &workload.app.id;
         let mut parts: Vec<_> = id.trim_matches('/').split('/').collect();
         parts.reverse();
         let mut hosts = vec![
@@ -86,7 +86,7 @@ impl Services {
     }
 
     /// Makes a container use Services instead of addresses that only the old estate can resolve. Returns a remark on each address.
-    pub fn replace_addresses(&self, app: &mut Value) -> Vec<String> {
+    pub fn replace_addresses(&self, app: &mut App) -> Vec<String> {
         let known = |host: &str, port: Option<u64>| {
             let (service, number) = self.find(host, port)?;
             let number = number.map(|number| format!(":{number}")).unwrap_or_default();
@@ -126,7 +126,7 @@ impl Services {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -137,6 +137,7 @@ mod tests {
             Workload::from_app(
                 json!({"id": id, "container": {"docker": {"network": "BRIDGE", "portMappings": mappings}}}),
             )
+            .unwrap()
         };
         let mut services = Services::default();
         services.add(&app("/shop/db", json!([mapping])), "shop-db", true);
@@ -170,9 +171,9 @@ mod tests {
             ("leader.mesos:5050", "leader.mesos:5050"),
             ("10.0.0.8:80", "10.0.0.8:80"),
         ] {
-            let mut app = json!({"env": {"STORE": address}});
+            let mut app = App::read_unchecked(&json!({"env": {"STORE": address}})).unwrap();
             let remarks = services.replace_addresses(&mut app);
-            assert_eq!(app["env"]["STORE"], expected);
+            assert_eq!(json!(app.env["STORE"]), expected);
             assert_eq!(
                 remarks.len(),
                 usize::from(address != "10.0.0.8:80"),

@@ -1,14 +1,11 @@
-use serde_json::json;
+use serde_json::Value;
 
-use super::objects::strategy;
 use super::*;
-use crate::marathon::downgrade::{restrict, unify_network};
-use crate::marathon::schema;
-use crate::marathon::secrets::unify_variables;
-use crate::output::json::{fields, items};
+use crate::marathon::schema::malformed;
+use crate::output::json::items;
 
 fn converted(app: Value) -> Result<Converted, String> {
-    convert(&Workload::from_app(app), "shop-web")
+    convert(&read(&App::from(app))?, "shop-web")
 }
 
 /// The pod's spec and the remarks, of an app with an image and these fields.
@@ -178,69 +175,14 @@ fn an_app_that_is_bound_to_a_slave_gets_a_remark() {
 }
 
 #[test]
-fn an_update_keeps_as_many_instances_as_in_marathon() {
-    let upgrade = |healthy, over| json!({"minimumHealthCapacity": healthy, "maximumOverCapacity": over});
-    let update = |unavailable: Value, surge| json!({"maxUnavailable": unavailable, "maxSurge": surge});
-    for (upgrade, expected) in [
-        (json!({}), update(json!("0%"), "100%")),
-        (upgrade(0.5, 0), update(json!("50%"), "0%")),
-        (upgrade(1.0, 0), update(json!(1), "0%")),
-    ] {
-        let app = json!({"upgradeStrategy": upgrade});
-        assert_eq!(strategy(&app)["rollingUpdate"], expected);
-    }
-}
-
-/// The paths of all values inside a value.
-fn paths(value: &Value, path: &str) -> Vec<String> {
-    let fields = fields(value).map(|(name, value)| (name.clone(), value));
-    let items = items(value)
-        .enumerate()
-        .map(|(index, value)| (index.to_string(), value));
-    let inner = fields.chain(items).flat_map(|(name, value)| {
-        let path = format!("{path}/{name}");
-        [paths(value, &path), vec![path]].concat()
-    });
-    inner.collect()
-}
-
-#[test]
-fn a_malformed_app_causes_no_panic() {
-    let app = json!({
-        "id": "/web", "cmd": "x", "args": ["x"], "env": {"A": "b", "PIN": {"secret": "s"}}, "labels": {"A": "b"},
-        "secrets": {"s": {"source": "x"}}, "fetch": [{"uri": "http://x"}], "constraints": [["@hostname", "IS", "a"]],
-        "networks": [{"mode": "container", "name": "blue"}], "ports": [1], "portDefinitions": [{"port": 1, "protocol": "udp,tcp"}],
-        "healthChecks": [{"protocol": "MESOS_HTTP", "port": 80, "command": {"value": "x"}}], "dependencies": ["x"],
-        "ipAddress": {"discovery": {"ports": [{"number": 80}]}}, "upgradeStrategy": {"minimumHealthCapacity": 1},
-        "container": {
-            "portMappings": [{"containerPort": 80, "hostPort": 1, "labels": {"A": "b"}}], "volumes": [{"persistent": {"size": 1}}],
-            "docker": {"image": "web:1", "network": "USER", "parameters": [{"key": "env", "value": "A=b"}], "pullConfig": {"secret": "s"}},
-        },
-    });
-    let check = json!({"http": {"endpoint": "a"}, "exec": {"command": {"shell": "x"}}});
-    let container = json!({
-        "name": "a", "exec": {"command": {"argv": ["x"]}}, "resources": {"cpus": 1}, "image": {"id": "web:1"}, "healthCheck": check,
-        "endpoints": [{"name": "a", "containerPort": 80, "protocol": ["tcp"]}], "volumeMounts": [{"name": "v", "mountPath": "/v"}],
-    });
-    let pod = json!({"id": "/pod", "containers": [container], "volumes": [{"name": "v", "host": "x"}], "networks": [{"mode": "host"}]});
-    for (app, path) in [&app, &pod]
-        .into_iter()
-        .flat_map(|app| paths(app, "").into_iter().map(move |path| (app, path)))
-    {
-        for value in [json!(null), json!(5), json!("x"), json!([5]), json!({"a": 5})] {
-            println!("{path} is {value}");
-            let mut app = app.clone();
-            *app.pointer_mut(&path).unwrap() = value;
-            if schema::read(&mut app).is_ok() {
-                let _ = convert(&read(&App::from(app.clone())), "web");
-            }
-            if is_pod(&app) {
-                continue;
-            }
-            unify_network(&mut app);
-            let mut exported = definition(&App::from(app));
-            restrict(&mut exported);
-            unify_variables(&mut exported);
+fn a_malformed_app_is_converted_or_refused_with_a_known_reason() {
+    for app in malformed() {
+        if let Err(reason) = converted(app.clone()) {
+            let known = ["without an image", "operator must be", "missing field `secret`"];
+            assert!(
+                known.iter().any(|known| reason.contains(known)),
+                "{reason}: {app}"
+            );
         }
     }
 }

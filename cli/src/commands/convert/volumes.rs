@@ -1,9 +1,10 @@
 //! Converts volumes.
 
+use mesoscloud_marathon_api::definition::VolumeMode;
 use serde_json::{Value, json};
 
 use super::credentials::{Credentials, is_registry_password};
-use crate::output::json::items;
+use super::workload::{Container, Mount};
 
 /// Path of a task's sandbox in its container.
 const SANDBOX: &str = "/mnt/mesos/sandbox";
@@ -25,51 +26,50 @@ impl Volumes {
     /// Adds the volumes of a container. Returns where they are mounted.
     pub fn mount(
         &mut self,
-        app: &Value,
+        container: &Container,
         credentials: &Credentials<'_>,
         remarks: &mut Vec<String>,
     ) -> Result<Vec<Value>, String> {
-        let volumes = || items(&app["container"]["volumes"]);
-        let name_of = |index: usize, volume: &Value| {
-            volume["name"]
-                .as_str()
-                .map_or_else(|| format!("volume{index}"), str::to_owned)
-        };
         let mut mounts = Vec::new();
-        for (index, volume) in volumes().enumerate() {
-            let name = name_of(index, volume);
-            let path = volume["containerPath"].as_str().unwrap_or_default();
+        for Mount {
+            name,
+            volume,
+            external,
+        } in &container.mounts
+        {
+            let path = &volume.container_path;
             // Relative paths start in the sandbox.
             let path = if path.starts_with('/') {
-                path.to_owned()
+                path.clone()
             } else {
                 format!("{SANDBOX}/{path}")
             };
             let mut mount = json!({"name": name, "mountPath": path});
-            if volume["mode"] == "RO" {
+            if volume.mode == Some(VolumeMode::Ro) {
                 mount["readOnly"] = json!(true);
             }
-            let (persistent, external) = (&volume["persistent"], &volume["external"]);
-            let folder = volume["hostPath"].as_str();
-            if let Some(entry) = credentials.entry(&volume["secret"]) {
+            let source = volume.host_path.as_deref().unwrap_or_default();
+            if let Some(secret) = &volume.secret {
+                let entry = credentials.entry(secret);
                 remarks.push(format!("the file {path} is {}", entry.remark));
                 mount["subPath"] = json!("file");
                 mount["readOnly"] = json!(true);
                 let items = json!([{"key": entry.key, "path": "file"}]);
                 self.add(json!({"name": name, "secret": {"secretName": entry.secret, "items": items}}));
-            } else if persistent.is_object() {
-                let size = persistent["size"].as_u64();
-                let size =
-                    size.ok_or_else(|| format!("its volume {path} has no size: add persistent.size"))?;
+            } else if let Some(persistent) = &volume.persistent {
+                if persistent.size == 0 {
+                    return Err(format!("its volume {path} has no size: add persistent.size"));
+                }
                 remarks.push("its volumes are empty: copy the data before the app is used".to_owned());
-                let claim = json!({"metadata": {"name": name}, "spec": request(&format!("{size}Mi"))});
+                let claim =
+                    json!({"metadata": {"name": name}, "spec": request(&format!("{}Mi", persistent.size))});
                 if !self.templates.contains(&claim) {
                     self.templates.push(claim);
                 }
-            } else if external.is_object() {
-                let disk = external["name"].as_str().unwrap_or(&name).to_lowercase();
+            } else if let Some(external) = external {
+                let disk = external.name.as_ref().unwrap_or(name).to_lowercase();
                 let disk = disk.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
-                let size = external["size"].as_u64().unwrap_or(EXTERNAL_SIZE);
+                let size = external.size.unwrap_or(EXTERNAL_SIZE);
                 remarks.push(format!(
                     "the disk of the claim {disk} is empty: copy the data, or create a PersistentVolume for the existing disk and name it in \
                      spec.volumeName"
@@ -78,41 +78,25 @@ impl Volumes {
                 self.claims.push(json!({
                     "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": disk}, "spec": request(&format!("{size}Gi")),
                 }));
-            } else if let Some(folder) = folder.filter(|folder| folder.starts_with('/')) {
+            } else if source.starts_with('/') {
                 remarks.push(
                     "it uses folders of the node that it runs on, as before: the data of a PersistentVolumeClaim would follow it"
                         .to_owned(),
                 );
-                self.add(json!({"name": name, "hostPath": {"path": folder}}));
-            } else {
-                // A relative path leads into the sandbox, where Mesos mounts persistent volumes and puts fetched files.
-                let folder = folder.unwrap_or_default();
-                let inside = |volume: &Value| {
-                    let path = volume["containerPath"]
-                        .as_str()
-                        .filter(|_| volume["persistent"].is_object())?;
-                    let rest = folder.strip_prefix(path)?;
-                    (rest.is_empty() || rest.starts_with('/')).then(|| rest.trim_matches('/').to_owned())
-                };
-                let mut persistent = volumes().enumerate();
-                let persistent =
-                    persistent.find_map(|(index, volume)| Some((name_of(index, volume), inside(volume)?)));
-                if let Some((name, rest)) = persistent {
-                    mount["name"] = json!(name);
-                    if !rest.is_empty() {
-                        mount["subPath"] = json!(rest);
-                    }
-                } else {
-                    if items(&app["fetch"])
-                        .chain(items(&app["uris"]))
-                        .any(|file| !is_registry_password(file))
-                    {
-                        remarks.push(format!(
-                            "{path} is empty: it was the folder {folder} of Mesos' sandbox, so an init container has to put the fetched files there"
-                        ));
-                    }
-                    self.add(json!({"name": name, "emptyDir": {}}));
+                self.add(json!({"name": name, "hostPath": {"path": source}}));
+            } else if let Some((name, rest)) = in_persistent_volume(&container.mounts, source) {
+                mount["name"] = json!(name);
+                if !rest.is_empty() {
+                    mount["subPath"] = json!(rest);
                 }
+            } else {
+                // A relative path leads into the sandbox, where Mesos puts fetched files.
+                if !source.is_empty() && !container.app.fetch.iter().all(is_registry_password) {
+                    remarks.push(format!(
+                        "{path} is empty: it was the folder {source} of Mesos' sandbox, so an init container has to put the fetched files there"
+                    ));
+                }
+                self.add(json!({"name": name, "emptyDir": {}}));
             }
             mounts.push(mount);
         }
@@ -125,6 +109,17 @@ impl Volumes {
             self.sources.push(source);
         }
     }
+}
+
+/// The name of the persistent volume that a path of the sandbox leads into, and the path within that volume.
+fn in_persistent_volume<'a>(mounts: &'a [Mount], path: &'a str) -> Option<(&'a str, &'a str)> {
+    let mut persistent = mounts.iter().filter(|mount| mount.volume.persistent.is_some());
+    persistent.find_map(|mount| {
+        let rest = path
+            .trim_start_matches("./")
+            .strip_prefix(&mount.volume.container_path)?;
+        (rest.is_empty() || rest.starts_with('/')).then(|| (mount.name.as_str(), rest.trim_matches('/')))
+    })
 }
 
 /// The spec of a claim for a disk of this size.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
-use serde_json::Value;
 
 use super::group::settle;
 use crate::marathon::apps::App;
@@ -13,7 +12,7 @@ use crate::marathon::apps::App;
 pub struct File {
     pub path: PathBuf,
     /// No two of them have the same id.
-    pub apps: Vec<Value>,
+    pub apps: Vec<App>,
 }
 
 /// Apps that belong together. No two of them have the same id.
@@ -66,16 +65,13 @@ pub fn divide(root: &Path, files: Vec<File>) -> Vec<Environment> {
 fn merge(files: &[File]) -> Option<Vec<App>> {
     let mut apps = BTreeMap::new();
     for app in files.iter().flat_map(|file| &file.apps) {
-        if apps
-            .insert(app["id"].as_str(), app)
-            .is_some_and(|known| known != app)
-        {
+        if apps.insert(app.id(), app).is_some_and(|known| known != app) {
             return None;
         }
     }
     let mut apps: Vec<_> = apps.into_values().cloned().collect();
     settle(&mut apps);
-    Some(apps.into_iter().map(App::from).collect())
+    Some(apps)
 }
 
 /// The apps of the only environment. If there are several, the message names two of them.
@@ -83,8 +79,8 @@ pub fn only(mut environments: Vec<Environment>) -> Result<Vec<App>> {
     let mut known = BTreeMap::new();
     for environment in &environments {
         for app in &environment.apps {
-            let (first, shown) = known.entry(app.id()).or_insert((&environment.source, &app.shown));
-            if *shown != &app.shown {
+            let (first, version) = known.entry(app.id()).or_insert((&environment.source, app));
+            if *version != app {
                 let (first, source) = (first.display(), environment.source.display());
                 bail!(
                     "{first} and {source} contain different versions of {}: choose one of them, for example --from {first}",

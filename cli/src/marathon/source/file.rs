@@ -8,11 +8,12 @@ use std::path::{self, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use serde_json::Value;
 
 use super::environment::{Environment, File, divide};
-use super::group::{Found, apps};
+use super::group::apps;
+use super::manifest::{self, Manifests};
 use super::text::{decode, values};
+use crate::marathon::apps::App;
 use crate::marathon::template::{looks_like_app, placeholder};
 use crate::output::text::escaped_lines;
 
@@ -55,23 +56,20 @@ impl Path {
     }
 
     /// The apps of each environment. Everything else in a folder is listed on standard error, except broken apps, which are mistakes.
-    pub fn environments(&self) -> Result<Vec<Environment>> {
+    pub fn environments(&self, manifests: Manifests) -> Result<Vec<Environment>> {
         let (mut read, mut others, mut mistakes) = (Vec::new(), Vec::new(), Vec::new());
         for file in self.files()? {
-            match file.read() {
-                Ok(found) => {
-                    others.extend(found.others.iter().map(|other| format!("{file}: {other}")));
-                    if !found.apps.is_empty() {
-                        read.push(File {
-                            path: file.0,
-                            apps: found.apps,
-                        });
-                    }
+            match file.read(manifests) {
+                Ok((apps, rest)) => {
+                    others.extend(rest.iter().map(|other| format!("{file}: {other}")));
+                    read.push(File { path: file.0, apps });
                 }
                 Err(Problem::NoApp(reason)) => others.push(reason),
                 Err(Problem::Mistake(mistake)) => mistakes.push(mistake),
             }
         }
+        others.extend(remove_exported(&mut read));
+        read.retain(|file| !file.apps.is_empty());
         ensure!(mistakes.is_empty(), "{}", shortened(&mistakes));
         if read.is_empty() && others.is_empty() {
             bail!("{self} has no apps");
@@ -89,8 +87,8 @@ impl Path {
         Ok(files_below(&self.0)?.into_iter().map(Self).collect())
     }
 
-    /// Reads this file.
-    fn read(&self) -> Result<Found, Problem> {
+    /// The apps of this file, and a description of everything else in it.
+    fn read(&self, manifests: Manifests) -> Result<(Vec<App>, Vec<String>), Problem> {
         let mistake = |error: anyhow::Error| Problem::Mistake(format!("{error:#}"));
         let bytes = if self.is_input() {
             let mut bytes = Vec::new();
@@ -104,10 +102,21 @@ impl Path {
             self.problem(
                 &String::from_utf8_lossy(&bytes),
                 format!("{self}, line {line}: {text}"),
+                manifests,
             )
         })?;
-        let values = values(self, &text).map_err(|error| self.problem(&text, error.to_string()))?;
-        let found = apps(values.into()).and_then(single_versions);
+        let values =
+            values(self, &text).map_err(|error| self.problem(&text, error.to_string(), manifests))?;
+        let found = apps(values.into()).and_then(|mut found| {
+            let mut apps: Vec<_> = found.apps.into_iter().map(App::from).collect();
+            for declared in found.manifests {
+                match manifests {
+                    Manifests::Read => apps.push(manifest::read(declared)?),
+                    Manifests::Skip => found.others.push("this is a MarathonApp already".to_owned()),
+                }
+            }
+            Ok((single_versions(apps)?, found.others))
+        });
         found.map_err(|error| match self.template(&text) {
             Some(template) => Problem::NoApp(template),
             None => Problem::Mistake(format!("{self}: {error}")),
@@ -115,10 +124,14 @@ impl Path {
     }
 
     /// What follows from the error of the parser.
-    fn problem(&self, text: &str, error: String) -> Problem {
+    fn problem(&self, text: &str, error: String, manifests: Manifests) -> Problem {
         match self.template(text) {
             Some(template) => Problem::NoApp(template),
-            None if looks_like_app(text) => Problem::Mistake(error),
+            None if looks_like_app(text)
+                || manifests == Manifests::Read && text.contains("kind: MarathonApp") =>
+            {
+                Problem::Mistake(error)
+            }
             None => Problem::NoApp(error),
         }
     }
@@ -158,19 +171,43 @@ pub fn files_below(folder: &path::Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Removes repeated apps from a file. Different versions of the same app are a mistake.
-fn single_versions(mut found: Found) -> Result<Found, String> {
-    let mut known = BTreeMap::<String, Value>::new();
-    for app in found.apps {
-        let id = app["id"].as_str().unwrap_or_default().to_owned();
-        let first = known.entry(id.clone()).or_insert_with(|| app.clone());
+fn single_versions(apps: Vec<App>) -> Result<Vec<App>, String> {
+    let mut known = BTreeMap::new();
+    for app in apps {
+        let first = known.entry(app.id().to_owned()).or_insert_with(|| app.clone());
         if *first != app {
             return Err(format!(
-                "it contains different versions of {id}: keep one of them"
+                "it contains different versions of {}: keep one of them",
+                app.id()
             ));
         }
     }
-    found.apps = known.into_values().collect();
-    Ok(found)
+    Ok(known.into_values().collect())
+}
+
+/// Removes the MarathonApps whose apps are also in Marathon's own format, as they are after `export` has written into the same directory.
+/// Returns a message for each.
+fn remove_exported(files: &mut [File]) -> Vec<String> {
+    let plain = files.iter().flat_map(|file| {
+        let apps = file.apps.iter().filter(|app| app.declared.is_none());
+        apps.map(|app| (app.id().to_owned(), file.path.clone()))
+    });
+    let (plain, mut messages) = (plain.collect::<BTreeMap<_, _>>(), Vec::new());
+    for File { path, apps } in files {
+        apps.retain(|app| {
+            let original = plain.get(app.id()).filter(|_| app.declared.is_some());
+            messages.extend(original.map(|original| {
+                format!(
+                    "{}: the MarathonApp of {}, because {} has the same app",
+                    path.display(),
+                    app.id(),
+                    original.display()
+                )
+            }));
+            original.is_none()
+        });
+    }
+    messages
 }
 
 /// Lists on standard error what was left out.
@@ -197,7 +234,6 @@ fn shortened(lines: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::marathon::apps::App;
 
     /// The ids of the apps in a folder with these files, by environment.
     fn read(files: &[(&str, &str)]) -> Result<Vec<String>> {
@@ -207,7 +243,7 @@ mod tests {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
         }
-        let environments = Path(folder.path().to_owned()).environments()?;
+        let environments = Path(folder.path().to_owned()).environments(Manifests::Read)?;
         let ids = |environment: &Environment| {
             let ids = environment.apps.iter().map(App::id).collect::<Vec<_>>().join(" ");
             format!("{}: {ids}", environment.folder.display())

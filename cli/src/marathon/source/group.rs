@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesoscloud_marathon_api::id::resolve;
 use serde_json::{Value, json};
 
 use crate::marathon::apps::App;
@@ -13,6 +14,8 @@ use crate::output::json::items;
 pub struct Found {
     /// Apps and pods, in the format of Marathon's API, with absolute ids. The dependencies of apps in groups are absolute too.
     pub apps: Vec<Value>,
+    /// MarathonApps, as they are written.
+    pub manifests: Vec<Value>,
     /// Everything else, with the reason why it is not an app.
     pub others: Vec<String>,
 }
@@ -30,6 +33,7 @@ struct Group {
 enum Kind {
     Group,
     AppOrPod,
+    MarathonApp,
     Other(&'static str),
 }
 
@@ -37,8 +41,13 @@ enum Kind {
 fn kind(object: &Value) -> Result<Kind, &'static str> {
     let has = |fields: &[&str]| fields.iter().any(|field| !object[*field].is_null());
     let has_id = object["id"].as_str().is_some_and(|id| !id.is_empty());
+    let is_manifest = object["kind"]
+        .as_str()
+        .is_some_and(|kind| kind.eq_ignore_ascii_case("MarathonApp"));
     let mut fields = object.as_object().into_iter().flatten();
-    Ok(if has(&["apiVersion"]) {
+    Ok(if has(&["apiVersion"]) && is_manifest {
+        Kind::MarathonApp
+    } else if has(&["apiVersion"]) {
         Kind::Other("this is an object of Kubernetes")
     } else if object["apps"].is_array() || object["groups"].is_array() {
         Kind::Group
@@ -70,6 +79,10 @@ fn add(mut value: Value, group: &Group, found: &mut Found) -> Result<(), String>
     if value["app"].is_object() {
         return add(value["app"].take(), group, found);
     }
+    // The output of `kubectl get -o yaml`.
+    if value["kind"].as_str().is_some_and(|kind| kind.ends_with("List")) && value["items"].is_array() {
+        return add(value["items"].take(), group, found);
+    }
     let id = value["id"].as_str();
     let path = resolve(&group.id, id.unwrap_or_default());
     match kind(&value)? {
@@ -96,6 +109,10 @@ fn add(mut value: Value, group: &Group, found: &mut Found) -> Result<(), String>
             found.apps.push(value);
             Ok(())
         }
+        Kind::MarathonApp => {
+            found.manifests.push(value);
+            Ok(())
+        }
         Kind::Other(reason) => {
             let start = id.map(|_| format!("{path}: ")).unwrap_or_default();
             found.others.push(format!("{start}{reason}"));
@@ -108,20 +125,6 @@ fn add(mut value: Value, group: &Group, found: &mut Found) -> Result<(), String>
 fn absolute(object: &Value, base: &str) -> Vec<Value> {
     let dependencies = items(&object["dependencies"]).filter_map(Value::as_str);
     dependencies.map(|path| json!(resolve(base, path))).collect()
-}
-
-/// The absolute form of a path such as `../data`, relative to `base`.
-fn resolve(base: &str, path: &str) -> String {
-    let start = if path.starts_with('/') { "" } else { base };
-    let mut parts = Vec::new();
-    for part in start.split('/').chain(path.split('/')) {
-        match part {
-            "" | "." => {}
-            ".." => drop(parts.pop()),
-            part => parts.push(part),
-        }
-    }
-    format!("/{}", parts.join("/"))
 }
 
 /// Adds to the apps of a Marathon what only its answer to `GET /v2/groups` has: its pods, and the dependencies of the apps' groups.
@@ -141,8 +144,8 @@ pub fn complete(apps: &mut Vec<App>, groups: Value) -> Result<(), String> {
 
 /// Makes the dependencies of apps without a group absolute. Marathon 1.1 resolves them relative to the app, newer versions relative to its
 /// group, so this uses whichever path exists.
-pub fn settle(apps: &mut [Value]) {
-    let id = |app: &Value| app["id"].as_str().unwrap_or_default().to_owned();
+pub fn settle(apps: &mut [App]) {
+    let id = |app: &App| app.id().to_owned();
     let ids: BTreeSet<_> = apps.iter().map(id).collect();
     let exists = |path: &String| {
         let inside = format!("{path}/");
@@ -152,7 +155,7 @@ pub fn settle(apps: &mut [Value]) {
     for app in apps {
         let id = id(app);
         let group = id.rsplit_once('/').map_or("", |(group, _)| group);
-        let dependencies = app.get_mut("dependencies").and_then(Value::as_array_mut);
+        let dependencies = app.shown.get_mut("dependencies").and_then(Value::as_array_mut);
         for dependency in dependencies.into_iter().flatten() {
             if let Some(path) = dependency.as_str() {
                 let paths = [id.as_str(), group].map(|base| resolve(base, path));
@@ -168,14 +171,14 @@ mod tests {
 
     /// Each app's id, followed by its dependencies.
     fn read(value: Value) -> Vec<String> {
-        let mut apps = apps(value).unwrap().apps;
+        let mut apps: Vec<_> = apps(value).unwrap().apps.into_iter().map(App::from).collect();
         settle(&mut apps);
         let read = |app: &Value| {
             let paths = [vec![app["id"].clone()], absolute(app, "")].concat();
             let paths: Vec<_> = paths.iter().filter_map(Value::as_str).collect();
             paths.join(" ")
         };
-        apps.iter().map(read).collect()
+        apps.iter().map(|app| read(&app.shown)).collect()
     }
 
     #[test]

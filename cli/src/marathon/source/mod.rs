@@ -4,6 +4,7 @@ mod environment;
 mod file;
 mod group;
 mod header;
+mod manifest;
 mod text;
 
 use std::env;
@@ -19,6 +20,7 @@ use self::file::Path;
 pub use self::file::{files_below, list, list_others};
 use self::group::complete;
 use self::header::Header;
+pub use self::manifest::Manifests;
 use super::apps::APPS;
 use super::apps::{App, apps_of, pods_of, read};
 use super::schema;
@@ -39,7 +41,7 @@ pub struct Source {
     /// users of this machine can see the command line.
     #[arg(long = "header", value_name = "NAME=VARIABLE", requires = "marathon")]
     headers: Vec<Header>,
-    /// File or folder with apps, lists of apps or groups, as JSON or YAML; - is standard input.
+    /// File or directory with apps, lists of apps or groups, as JSON or YAML; - is standard input. `convert` also reads MarathonApps.
     #[arg(long, value_name = "PATH", conflicts_with = "marathon")]
     from: Option<Path>,
     /// Ids of the apps, such as /shop/web. Default: all apps.
@@ -72,13 +74,17 @@ impl Source {
 
     /// All apps and pods, also those that are not selected, because their names depend on each other.
     pub async fn apps(&self, selection: &Selection) -> Result<Vec<App>> {
-        only(self.environments(selection).await?)
+        only(self.environments(selection, Manifests::Skip).await?)
     }
 
     /// The apps and pods of each environment. Only a folder can have several.
-    pub async fn environments(&self, selection: &Selection) -> Result<Vec<Environment>> {
+    pub async fn environments(
+        &self,
+        selection: &Selection,
+        manifests: Manifests,
+    ) -> Result<Vec<Environment>> {
         if let Some(path) = &self.from {
-            return path.environments();
+            return path.environments(manifests);
         }
         let mut apps = if let Some(marathon) = &self.marathon {
             self.apps_at(marathon).await?

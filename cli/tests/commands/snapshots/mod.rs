@@ -11,6 +11,10 @@ const INPUTS: [&str; 4] = ["host", "newer", "pod", "shop"];
 const COMMANDS: &[(&str, &[&str])] = &[
     ("convert", &["convert"]),
     ("export", &["export", "--cloud", "cloud"]),
+    (
+        "export-own",
+        &["export", "--cloud", "cloud", "--implementation", "MesosCloud"],
+    ),
 ];
 
 #[tokio::test]

@@ -1,19 +1,47 @@
 //! Translates apps of Marathon 1.2 and newer to the format of Marathon 1.1.
 
 mod container;
+mod fields;
 
+use mesoscloud_crds::spec::Implementation;
+use mesoscloud_marathon_api::definition::HealthCheck;
 use serde_json::{Value, json};
 
-pub use self::container::port_variable;
 use self::container::{restrict_downloads, restrict_network, restrict_volumes};
-use super::addresses::replace;
-use super::schema::{NEWER, take};
-use super::template::placeholder_inside;
+use self::fields::FIELDS;
+use crate::marathon::definition::without_defaults;
+use crate::marathon::schema::fields::take;
 use crate::output::json::{is_empty, items, remove_null};
+
+/// The definition in the format of Marathon 1.1, and a comment on everything that has another meaning there.
+pub fn translate(mut app: Value) -> (Value, Vec<String>) {
+    let mut remarks = Vec::from_iter(on_networks(&app));
+    unify_network(&mut app);
+    remove_null(&mut app);
+    let mut app = without_defaults(&app, &Implementation::Mesosphere);
+    remarks.extend(restrict(&mut app));
+    (app, remarks)
+}
+
+/// What [`unify_network`] cannot keep.
+fn on_networks(app: &Value) -> Option<String> {
+    let networks = &app["networks"];
+    if items(networks).all(|network| network["mode"] == "host") {
+        None
+    } else if app["container"]["docker"].is_null() {
+        Some("it now uses the network of its node, because in Marathon 1.1 only Docker's containers have a bridge: it has to listen on $PORT0".to_owned())
+    } else if !networks[1].is_null() || !is_empty(&networks[0]["labels"]) {
+        Some(format!(
+            "networks: {networks} is left out, because Marathon 1.1 has neither several networks nor their labels"
+        ))
+    } else {
+        None
+    }
+}
 
 /// Moves an app's network and ports to the fields of Marathon up to 1.4: `container.docker.network`, which is `USER` for a named network, and
 /// `container.docker.portMappings`. An app without an image uses the ports of its node.
-pub fn unify_network(app: &mut Value) {
+fn unify_network(app: &mut Value) {
     let networks = app["networks"].take();
     let network = &networks[0];
     let container = &mut app["container"];
@@ -52,7 +80,7 @@ pub fn unify_network(app: &mut Value) {
 
 /// Replaces or removes everything in an app that Marathon 1.1 does not support, after [`unify_network`]. Returns a remark on each such thing,
 /// with advice.
-pub fn restrict(app: &mut Value) -> Vec<String> {
+fn restrict(app: &mut Value) -> Vec<String> {
     let mut remarks = Vec::new();
     restrict_secrets(app, &mut remarks);
     restrict_network(app, &mut remarks);
@@ -80,20 +108,8 @@ pub fn restrict(app: &mut Value) -> Vec<String> {
             json!(roles)
         ));
     }
-    let image = app["container"]["docker"]["image"].as_str().unwrap_or_default();
-    if image.contains('$') || placeholder_inside(image).is_some() {
-        remarks.push(format!(
-            "its image {image} contains a placeholder: fill in the template first"
-        ));
-    }
-    for (address, found) in replace(app, |_, _| None) {
-        let places = found.places.into_iter().collect::<Vec<_>>().join(", ");
-        remarks.push(format!(
-            "{places}: no cloud can resolve {address}, because it has no Mesos-DNS: kubectl mesos apps shows the addresses of apps"
-        ));
-    }
     remove_null(app);
-    for (field, value) in take(app, NEWER) {
+    for (field, value) in take(app, |path| FIELDS.has(path)) {
         let advice = match field.as_str() {
             "taskKillGracePeriodSeconds" => ": set MESOS_DOCKER_STOP_TIMEOUT of the slaves instead",
             "role" => ": with the original Marathon, MARATHON_MESOS_ROLE sets the role of all apps",
@@ -111,7 +127,7 @@ pub fn restrict(app: &mut Value) -> Vec<String> {
 }
 
 /// The path of a secret in Marathon's secret store, by the name that the app uses for it.
-pub fn source_of<'a>(secrets: &'a Value, name: &'a Value) -> &'a str {
+fn source_of<'a>(secrets: &'a Value, name: &'a Value) -> &'a str {
     let name = name.as_str().unwrap_or_default();
     secrets[name]["source"].as_str().unwrap_or(name)
 }
@@ -192,10 +208,14 @@ fn restrict_constraints(app: &mut Value, remarks: &mut Vec<String>) {
 /// itself, against the ports of the node.
 fn restrict_health_checks(app: &mut Value, remarks: &mut Vec<String>) {
     let mappings = app["container"]["docker"]["portMappings"].clone();
+    let defaults = json!(HealthCheck::default());
     let checks = app["healthChecks"].as_array_mut().into_iter().flatten();
     for check in checks.filter(|check| check.is_object()) {
         let protocol = check["protocol"].as_str().unwrap_or_default();
         if let Some(protocol) = protocol.strip_prefix("MESOS_").map(str::to_owned) {
+            remarks.push(format!(
+                "its health check MESOS_{protocol} becomes {protocol}, which Marathon makes over the network, because Marathon 1.1 cannot have Mesos make it"
+            ));
             check["protocol"] = json!(protocol);
             let port = check["port"].as_u64().filter(|_| !is_empty(&mappings));
             let is_checked = |mapping: &Value| port.is_some() && mapping["containerPort"].as_u64() == port;
@@ -208,8 +228,11 @@ fn restrict_health_checks(app: &mut Value, remarks: &mut Vec<String>) {
                 ));
             }
         }
+        // Other values are left out with a comment.
         for field in ["delaySeconds", "ipProtocol"] {
-            check[field].take();
+            if check[field] == defaults[field] {
+                check[field].take();
+            }
         }
     }
 }

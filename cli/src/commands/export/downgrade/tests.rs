@@ -17,13 +17,13 @@ fn ports_are_in_the_fields_of_marathon_1_1() {
         (
             json!({"container": newer, "networks": [{"mode": "container/bridge"}]}),
             &bridge,
-            1,
+            2,
         ),
-        (json!({"container": newer}), &bridge, 1),
+        (json!({"container": newer}), &bridge, 2),
         (
             json!({"container": newer, "networks": [{"mode": "container", "name": "blue"}]}),
             &bridge,
-            2,
+            3,
         ),
         (
             json!({"container": docker(json!("USER")), "ipAddress": {"networkName": "blue"}}),
@@ -66,7 +66,7 @@ fn unsupported_settings_are_removed_with_a_remark() {
             "the file /pin came from the secret x",
         ),
         (
-            json!({"container": {"type": "MESOS", "docker": {"image": "tea:1", "pullConfig": {"secret": "s"}}}}),
+            json!({"container": {"docker": {"image": "tea:1", "pullConfig": {"secret": "s"}}}}),
             json!({"container": plain}),
             "the password for its registry came from the secret s",
         ),
@@ -120,9 +120,9 @@ fn unsupported_settings_are_removed_with_a_remark() {
             "the volume casks needs the original Marathon with MARATHON_ENABLE_FEATURES=external_volumes, the driver of rexray",
         ),
         (
-            json!({"env": {"STORE": "db.marathon.mesos:5432"}}),
-            json!({"env": {"STORE": "db.marathon.mesos:5432"}}),
-            "STORE: no cloud can resolve db.marathon.mesos:5432",
+            json!({"healthChecks": [{"ipProtocol": "IPv6", "delaySeconds": 15}]}),
+            json!({"healthChecks": [{}]}),
+            "healthChecks.ipProtocol: \"IPv6\" is left out",
         ),
         (
             json!({"acceptedResourceRoles": ["slave_public"]}),
@@ -141,13 +141,21 @@ fn unsupported_settings_are_removed_with_a_remark() {
 }
 
 #[test]
+fn an_app_without_an_image_is_told_that_it_loses_its_network() {
+    for (mode, count) in [("host", 0), ("container/bridge", 1), ("container", 1)] {
+        let (app, remarks) = translate(json!({"cmd": "x", "networks": [{"mode": mode}]}));
+        assert_eq!((app, remarks.len()), (json!({"cmd": "x"}), count), "{remarks:?}");
+    }
+}
+
+#[test]
 fn marathon_runs_the_health_checks_of_mesos() {
     let container = json!({"type": "DOCKER", "docker": {"image": "tea:1", "network": "BRIDGE", "portMappings": [{"containerPort": 1}, {"containerPort": 80}]}});
     let checks = json!([{"protocol": "MESOS_HTTP", "port": 80, "path": "/up", "delaySeconds": 15, "ipProtocol": "IPv4"}, {"protocol": "MESOS_TCP", "portIndex": 0}]);
     let (app, remarks) = restricted(json!({"container": container, "healthChecks": checks}));
     let expected =
         json!([{"protocol": "HTTP", "portIndex": 1, "path": "/up"}, {"protocol": "TCP", "portIndex": 0}]);
-    assert_eq!((&app["healthChecks"], remarks.len()), (&expected, 0));
+    assert_eq!((&app["healthChecks"], remarks.len()), (&expected, 2));
 }
 
 #[test]

@@ -2,17 +2,16 @@
 
 use serde_json::{Value, json};
 
+use crate::marathon::definition::port_variable;
 use crate::output::json::{is_empty, items};
-
-/// The variable for a port with this name.
-pub fn port_variable(name: &str) -> String {
-    format!("PORT_{}", name.to_uppercase())
-}
 
 /// Gives an app with an address of its own ports of its node instead.
 pub fn restrict_network(app: &mut Value, remarks: &mut Vec<String>) {
     if app["container"]["docker"].is_object() {
         // Marathon 1.1 accepts an image only with this type.
+        if app["container"]["type"] == "MESOS" {
+            remarks.push("Docker runs it instead of the Mesos containerizer, because Marathon 1.1 starts images only there".to_owned());
+        }
         app["container"]["type"] = json!("DOCKER");
         if app["container"]["docker"]["network"] == "USER" {
             leave_network(app, remarks);

@@ -1,0 +1,41 @@
+//! Reads MarathonApps from files.
+
+use mesoscloud_crds::MarathonApp;
+use mesoscloud_marathon_api::id::resolve;
+use serde_json::{Value, json};
+
+use crate::marathon::apps::App;
+use crate::marathon::schema;
+use crate::output::json::remove_null;
+
+/// What a command does with the MarathonApps in files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Manifests {
+    Read,
+    Skip,
+}
+
+/// The app of a MarathonApp, with an absolute id.
+pub fn read(mut manifest: Value) -> Result<App, String> {
+    remove_null(&mut manifest);
+    let name = manifest["metadata"]["name"]
+        .as_str()
+        .filter(|name| !name.is_empty());
+    let name = name.ok_or("a MarathonApp has no metadata.name")?.to_owned();
+    let invalid = |error: String| format!("MarathonApp {name}: {error}");
+    let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+    if !name.starts_with(is_alphanumeric) || !name.chars().all(|c| is_alphanumeric(c) || "-.".contains(c)) {
+        return Err(invalid(
+            "a name has only lowercase letters, digits, dashes and dots".to_owned(),
+        ));
+    }
+    let app = manifest.pointer_mut("/spec/app");
+    let app = app.filter(|app| app["id"].is_string());
+    let app = app.ok_or_else(|| invalid("it has no spec.app.id".to_owned()))?;
+    schema::read(app).map_err(|error| invalid(format!("spec.app.{error}")))?;
+    app["id"] = json!(resolve("/", app["id"].as_str().unwrap_or_default()));
+    let shown = app.clone();
+    let declared = serde_json::from_value::<MarathonApp>(manifest);
+    let declared = Some(declared.map_err(|error| invalid(error.to_string()))?);
+    Ok(App { shown, declared })
+}
