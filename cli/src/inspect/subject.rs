@@ -205,7 +205,7 @@ mod tests {
             (two, Some("red"), Err("--cloud: blue, green")),
             ("kind: Pod".to_owned(), None, Err("no MesosCloud")),
             (String::new(), None, Err("no MesosCloud")),
-            ("{".to_owned(), None, Err("line 2")),
+            ("{".to_owned(), None, Err("line 1: unclosed bracket")),
             (
                 cloud("{name: blue}", "{masters: {replicas: 2}}"),
                 None,

@@ -315,7 +315,7 @@ fn secrets_of_marathon_are_entries_of_a_secret() {
     let container = &pod["containers"][0];
     let expected =
         json!({"name": "PIN", "valueFrom": {"secretKeyRef": {"name": "shop-web-secrets", "key": "pin"}}});
-    assert_eq!(container["env"][1], expected);
+    assert_eq!(container["env"][2], expected);
     assert_eq!(container["volumeMounts"][0]["mountPath"], "/etc/pin");
     assert_eq!(pod["volumes"][0]["secret"]["secretName"], "shop-web-secrets");
     assert_eq!(pod["imagePullSecrets"], json!([{"name": "registry"}]));

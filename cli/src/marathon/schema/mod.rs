@@ -44,7 +44,7 @@ pub fn malformed() -> Vec<Value> {
     fn pointers(value: &Value, pointer: &str, found: &mut Vec<String>) {
         let fields = value.as_object().into_iter().flatten();
         let items = value.as_array().into_iter().flatten().enumerate();
-        let fields = fields.map(|(name, value)| (name.clone(), value));
+        let fields = fields.map(|(name, value)| (name.replace('/', "~1"), value));
         for (name, value) in fields.chain(items.map(|(index, value)| (index.to_string(), value))) {
             found.push(format!("{pointer}/{name}"));
             pointers(value, &format!("{pointer}/{name}"), found);
