@@ -8,7 +8,7 @@ use super::apps::App;
 use crate::output::json::{fields, is_empty, items, remove_null};
 
 /// Fields that Marathon computes, and does not accept from clients.
-const COMPUTED: [&str; 11] = [
+const COMPUTED: [&str; 12] = [
     "version",
     "versionInfo",
     "tasks",
@@ -17,6 +17,7 @@ const COMPUTED: [&str; 11] = [
     "tasksHealthy",
     "tasksUnhealthy",
     "taskStats",
+    "tasksStats",
     "deployments",
     "lastTaskFailure",
     "readinessCheckResults",
