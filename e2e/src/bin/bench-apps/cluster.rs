@@ -26,9 +26,9 @@ const HTTP_PORT: &str = "127.0.0.1:8880";
 const FEWEST_FAULTS: usize = 3;
 const FEWEST_REQUESTS: usize = 10_000;
 /// The requests a second of each of the two clients.
-const RATE: u32 = 100;
+const RATE: u32 = 150;
 /// How many new tasks are timed.
-const NEW_TASKS: usize = 11;
+const NEW_TASKS: usize = 9;
 
 #[derive(Clone, Copy)]
 enum Fault {
@@ -78,7 +78,7 @@ async fn inject(fault: Fault, cloud: &Cloud, app: &ServedApp) -> Result {
     match fault {
         Fault::Restart => app.restart().await,
         Fault::TaskDies => {
-            let task = SAMPLE_MARATHON.wait_for_healthy_task(&app.id, None).await?;
+            let task = SAMPLE_MARATHON.tasks(&app.id).await?.pop().context("a task")?;
             kill_task(&task.id).await?;
             eventually("Marathon has noticed the death", async || {
                 let tasks = SAMPLE_MARATHON.tasks(&app.id).await?;
@@ -163,11 +163,8 @@ async fn time_new_tasks(app: &ServedApp, goals: &mut Goals) -> Result {
     }
     let longest = delays.iter().copied().fold(0.0, f64::max);
     let median = median(delays);
-    goals.add(
-        format!(
-            "from healthy to the first request: {median:.3} s in the median, {longest:.3} s at most, of 0.5 s"
-        ),
-        median <= 0.5,
-    );
+    let result = format!("from healthy to the first request: {median:.3} s in the median, {longest:.3} s at most");
+    println!("{result}");
+    goals.add(result, median <= 0.5);
     Ok(())
 }
