@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The state of a cloud as the operator last saw it.
@@ -48,6 +49,20 @@ pub struct MesosCloudStatus {
     /// The results of the backups of `spec.backup`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backups>,
+    /// How far a change of `spec.marathon.implementation` has come. It stays `Completed` after a takeover, because that allows the way back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub takeover: Option<TakeoverPhase>,
+}
+
+/// How far a takeover of the original Marathon has come.
+#[derive(JsonSchema, Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TakeoverPhase {
+    /// The original's apps are checked or taken over.
+    TakingOver,
+    /// MesosCloud's own Marathon has them.
+    Completed,
+    /// The way back to the original is checked or taken.
+    Reverting,
 }
 
 impl MesosCloudStatus {

@@ -5,11 +5,14 @@
 //! | framework | `framework` | `framework-id/b/id` | `framework:id` |
 //! | app | `apps/_shop_web`, continued in `apps/_shop_web~1` | `apps/3/shop_web`, `pods/3/shop_web` | `app:shop_web` |
 //! | tasks | `tasks/_shop_web` | `instance/7/INSTANCE` | `task:TASK` |
+//!
+//! After a takeover, a path has the states of both. The node `takeover` says which one counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, Result};
 use mesoscloud_marathon_api::record;
+use mesoscloud_marathon_api::takeover::{MARK_NODE, Mark, Phase};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use sha2::{Digest as _, Sha256};
@@ -64,7 +67,7 @@ struct InstanceTask {
 impl Inventory {
     /// Reads the nodes of the Marathon at this path.
     pub fn read(nodes: impl Iterator<Item = Result<Node>>, marathon: &str) -> Result<Self> {
-        let mut inventory = Self::default();
+        let (mut inventory, mut original, mut phase) = (Self::default(), Self::default(), None);
         let mut records = BTreeMap::<(String, String), BTreeMap<usize, Vec<u8>>>::new();
         for node in nodes {
             let node = node?;
@@ -82,7 +85,8 @@ impl Inventory {
                         .or_default();
                     parts.insert(part.parse().unwrap_or_default(), data);
                 }
-                ["state", ref names @ ..] => inventory.add_original(names, data),
+                ["state", ref names @ ..] => original.add_original(names, data),
+                [MARK_NODE] => phase = record::decode(&data).ok().map(|mark: Mark| mark.phase),
                 _ => {}
             }
         }
@@ -96,7 +100,21 @@ impl Inventory {
                 inventory.unreadable += 1;
             }
         }
-        Ok(inventory)
+        Ok(match phase {
+            Some(Phase::Committed) => inventory,
+            Some(Phase::Prepared | Phase::Void) => original,
+            None => inventory.with(original),
+        })
+    }
+
+    fn with(mut self, other: Self) -> Self {
+        self.writers.extend(other.writers);
+        self.framework = other.framework.or(self.framework);
+        self.apps = other.apps.into_iter().chain(self.apps).collect();
+        self.tasks.extend(other.tasks);
+        self.volumes.extend(other.volumes);
+        self.unreadable += other.unreadable;
+        self
     }
 
     /// What changes with any app.
@@ -261,6 +279,23 @@ mod tests {
             ("/m/state/task:web.1", b"x"),
         ]);
         assert_eq!(summary(&older), "Some(f) [/web] {web.1} {} 0");
+    }
+
+    #[test]
+    fn after_a_takeover_only_the_state_that_counts_is_read() {
+        for (phase, app, writer) in [
+            (Phase::Committed, "/new", Writer::MesosCloud),
+            (Phase::Prepared, "/old", Writer::Original),
+            (Phase::Void, "/old", Writer::Original),
+        ] {
+            let inventory = read(&[
+                ("/m/mesoscloud/apps/_new", b"x"),
+                ("/m/state/apps/1/old", b"x"),
+                ("/m/takeover", &record::encode(&Mark::from(phase))),
+            ]);
+            assert_eq!(inventory.apps.keys().collect::<Vec<_>>(), [app], "{phase:?}");
+            assert_eq!(inventory.writers, [writer].into(), "{phase:?}");
+        }
     }
 
     #[test]

@@ -12,6 +12,7 @@ pub mod preflight_failure;
 pub mod quorum;
 pub mod reason;
 pub mod sentence;
+pub mod takeover;
 pub mod version;
 pub mod votes;
 pub mod zk_url;

@@ -4,11 +4,11 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt as _};
 
-use super::backup;
 use super::component::Component;
 use super::names::{
     COMPONENT_LABEL, DATA_VOLUME, INSTANCE_LABEL, component_of, is_member, is_numbered, workload,
 };
+use super::{backup, takeover};
 
 /// Most slaves of a node (`perNode` in the definition).
 const MAX_SLAVES: i32 = 16;
@@ -25,7 +25,7 @@ pub fn cloud_of<K: Resource<DynamicType = ()>>(object: &K) -> Option<&str> {
         || owners.iter().any(|owner| owns(owner, cloud, component))
         || K::kind(&()) == "Service" && owners.iter().any(|owner| owner.kind == "MarathonApp")
         // People can create a Job of any name from the CronJob.
-        || is_of_backup(object) && owners.iter().any(|owner| owner.kind == "Job");
+        || (is_of_backup(object) || has_component(object, takeover::COMPONENT)) && owners.iter().any(|owner| owner.kind == "Job");
     let name = object.name_any();
     let has_name = match (K::kind(&()).as_ref(), component) {
         ("StatefulSet" | "DaemonSet" | "PersistentVolumeClaim", None) => false,
@@ -45,8 +45,14 @@ pub fn cloud_of<K: Resource<DynamicType = ()>>(object: &K) -> Option<&str> {
 
 /// Whether an object has the label of scheduled backups.
 pub fn is_of_backup(object: &impl Resource) -> bool {
-    let component = object.labels().get(COMPONENT_LABEL);
-    component.is_some_and(|component| component == backup::COMPONENT)
+    has_component(object, backup::COMPONENT)
+}
+
+fn has_component(object: &impl Resource, component: &str) -> bool {
+    object
+        .labels()
+        .get(COMPONENT_LABEL)
+        .is_some_and(|label| label == component)
 }
 
 /// Whether an object of this component that belongs to the cloud can have this owner.

@@ -44,6 +44,10 @@ pub const LOG_LOST: &str = "LogLost";
 pub const TWO_LEADERS: &str = "TwoLeaders";
 /// Marathon has lost its state, while the tasks that it knew still run.
 pub const STATE_LOST: &str = "StateLost";
+/// Something stands in the way of a change of `marathon.implementation`.
+pub const TAKEOVER_BLOCKED: &str = "TakeoverBlocked";
+/// The way back to the original Marathon waits for an approval.
+pub const REVERT_NOT_APPROVED: &str = "RevertNotApproved";
 /// No backup has been due yet.
 pub const BACKUP_SCHEDULED: &str = "BackupScheduled";
 /// The last backup has succeeded.

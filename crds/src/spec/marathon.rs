@@ -9,31 +9,25 @@ use super::common::{PodSettings, checked_quantities, resources};
 
 /// The image that a Marathon has if its spec names none.
 const DEFAULT_IMAGE: &str = "mesoscloud/marathon:1.1.1-centos-7";
-/// Whether a Marathon is MesosCloud's own. Nothing adds a default to clouds that lack the field.
-const IS_OWN: &str = "has(self.implementation) && self.implementation == 'MesosCloud'";
+
+/// The rule that a MesosCloud has MesosCloud's own Marathon. Nothing adds a default to clouds that lack the field.
+pub(super) fn is_own(cloud: &str) -> String {
+    let field = format!("{cloud}.spec.marathon.implementation");
+    format!("has({cloud}.spec) && has({cloud}.spec.marathon) && has({field}) && {field} == 'MesosCloud'")
+}
 
 /// Marathon, the scheduler that keeps apps running.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(
-    cel,
-    validation = Rule::new(format!("({IS_OWN}) == ({})", IS_OWN.replace("self", "oldSelf"))).message(
-        "marathon.implementation cannot change, because neither Marathon reads the other's apps: create a second cloud with the other \
-         one, and bring the apps there with `kubectl mesos export`"
-    ),
-    validation = Rule::new(format!("!({IS_OWN}) || self.image == '{DEFAULT_IMAGE}'")).message(
-        "marathon.image names the original Marathon, but marathon.implementation is MesosCloud, which is in the operator's image: \
-         remove one of them"
-    )
-)]
+#[x_kube(cel)]
 pub struct Marathon {
-    /// Which Marathon runs: by default the original, `Mesosphere`. It cannot change, because neither reads the other's apps.
+    /// Which Marathon runs: by default the original, `Mesosphere`.
     ///
     /// - `Mesosphere`: the original, from `image`.
     /// - `MesosCloud`: its successor with the same API, from the operator's image.
     ///
-    /// To switch, create a second cloud, and move the apps there with `kubectl mesos export`. Differences between the two:
-    /// <https://github.com/mesoscloud/operator/blob/HEAD/marathon/README.md>
+    /// A change to `MesosCloud` takes the original's apps over, without restarting a task. Only such a cloud can change back:
+    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/takeover.md>
     #[serde(default, skip_serializing_if = "Implementation::is_default")]
     pub implementation: Implementation,
     /// Number of Marathons, one of which leads.
@@ -41,7 +35,7 @@ pub struct Marathon {
     #[schemars(range(max = 9))]
     #[x_kube(validation = Rule::new("self >= 1").message("marathon.replicas must be at least 1"))]
     pub replicas: i32,
-    /// Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, leave it out.
+    /// Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, only the way back uses it.
     #[serde(default = "image")]
     #[schemars(length(min = 1, max = 1024))]
     pub image: String,

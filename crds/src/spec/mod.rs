@@ -63,6 +63,14 @@ pub const MAX_NAME_LENGTH: usize = 40;
     validation = Rule::new("self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$')").message(
         "metadata.name must start with a letter, contain only a-z, 0-9 and '-', and have at most 40 characters, \
          because Services and pods are named after it"
+    ),
+    validation = Rule::new(format!(
+        "{} || !({}) || has(oldSelf.status) && has(oldSelf.status.takeover)",
+        marathon::is_own("self"),
+        marathon::is_own("oldSelf")
+    )).message(
+        "marathon.implementation cannot change to the original, which has never had this cloud's apps: create a second cloud with the \
+         original, and bring the apps there with `kubectl mesos export`"
     )
 )]
 #[serde(rename_all = "camelCase")]

@@ -67,6 +67,7 @@ impl Pass<'_> {
             disruption_budgets: stores.disruption_budgets.of_cloud(cloud)?,
             network_policies: stores.network_policies.of_cloud(cloud)?,
             cron_jobs: stores.cron_jobs.of_cloud(cloud)?,
+            jobs: stores.jobs.of_cloud(cloud)?,
             altered: self.ctx.memories.of(cloud, |memory| memory.altered.clone()),
         })
     }

@@ -6,7 +6,7 @@ use futures::StreamExt as _;
 use futures::stream::{BoxStream, select_all};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
-use k8s_openapi::api::batch::v1::CronJob;
+use k8s_openapi::api::batch::v1::{CronJob, Job};
 use k8s_openapi::api::core::v1::{
     ConfigMap, Container, Node, NodeStatus, PersistentVolumeClaim, Pod, PodSpec, Service, ServiceAccount,
 };
@@ -48,6 +48,7 @@ pub struct Stores {
     pub disruption_budgets: Store<PodDisruptionBudget>,
     pub network_policies: Store<NetworkPolicy>,
     pub cron_jobs: Store<CronJob>,
+    pub jobs: Store<Job>,
     pub nodes: reflector::Store<Node>,
     /// For each kind, whether its initial list is complete.
     are_listed: Vec<watch::Receiver<bool>>,
@@ -90,8 +91,9 @@ impl Stores {
             daemon_sets: watches.owned(|_| {}, ROOM),
             disruption_budgets: watches.owned(|_| {}, ROOM),
             network_policies: watches.owned(|_| {}, ROOM_FOR_NODES),
-            // The role of an earlier release does not allow this watch. Without it, a CronJob is only applied once too often.
+            // The role of an earlier release does not allow these watches. Without them, an object is only applied once too often.
             cron_jobs: watches.unawaited(|_| {}, ROOM),
+            jobs: watches.unawaited(|_| {}, ROOM),
             nodes,
             are_listed: watches.are_listed,
         };
@@ -127,7 +129,8 @@ impl Stores {
             daemon_sets,
             disruption_budgets,
             network_policies,
-            cron_jobs
+            cron_jobs,
+            jobs
         );
         Ok(None)
     }

@@ -19,6 +19,7 @@ use super::update::{ChosenTemplate, LivePods, Updates, cause_hash};
 use crate::state::action::Desired;
 use crate::state::addresses::ServiceAddress;
 use crate::state::compare::desired;
+use crate::state::takeover::Takeover;
 use crate::state::validate::ValidatedCloud;
 use crate::state::world::Objects;
 
@@ -60,7 +61,10 @@ impl Inputs<'_> {
         workload: &str,
         built: PodTemplateSpec,
     ) -> ChosenTemplate {
-        let live = self.live_pods.get(workload);
+        // Nothing is left of the other implementation's pods.
+        let is_replaced =
+            component == Component::Marathon && matches!(self.cloud.takeover, Takeover::Switching);
+        let live = self.live_pods.get(workload).filter(|_| !is_replaced);
         let cause_in = |domain| cause_hash(self.cloud, component, self.docker_client, domain);
         let domain = &self.cloud.id.cluster_domain;
         // Pods of an operator that did not know the cluster's domain are replaced when their update is approved.

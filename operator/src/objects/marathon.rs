@@ -2,17 +2,20 @@
 
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::ResourceExt as _;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::names::{MARATHON_LIBPROCESS_PORT, MARATHON_PORT};
+use mesoscloud_crds::spec::{Implementation, Marathon};
 use serde_json::{Value, json};
 
 use super::inputs::{Inputs, Resources};
-use super::java;
 use super::network::{self, admit, port};
 use super::pod::{self, PROMPT, field, http, tcp};
 use super::stateful_set::add_members;
-use super::update::OPERATOR_IMAGE;
+use super::update::{ChosenTemplate, OPERATOR_IMAGE};
 use super::verdict::{fails_if_exists, fails_if_exists_without_shell};
+use super::{java, takeover};
+use crate::state::takeover::{ORIGINALS_VARIABLE, Takeover};
 
 const COMPONENT: Component = Component::Marathon;
 /// What a Marathon shares with its guard. It is in memory, because one of the errors is a full disk.
@@ -25,9 +28,27 @@ pub const TASK_USER: &str = "MARATHON_MESOS_USER";
 
 /// Adds the Marathons' objects.
 pub fn build(inputs: &Inputs<'_>, resources: &mut Resources) {
-    let template = inputs.template(COMPONENT, template(inputs));
-    add_members(inputs, resources, COMPONENT, &[("http", MARATHON_PORT)], template);
+    let cloud = inputs.cloud;
+    // The spec may no longer say which image and settings the Marathon from before a takeover has.
+    let live = cloud.takeover.record().and(inputs.live.stateful_set(COMPONENT));
+    let kept = live.and_then(|set| {
+        Some(ChosenTemplate::kept(
+            &set.spec.as_ref()?.template,
+            set.annotations(),
+        ))
+    });
+    let chosen = kept.unwrap_or_else(|| inputs.template(COMPONENT, template(inputs, &cloud.spec.marathon)));
+    add_members(inputs, resources, COMPONENT, &[("http", MARATHON_PORT)], chosen);
     resources.add(&network_policy(inputs));
+    if let Takeover::UnderWay {
+        record,
+        has_job: true,
+    } = &cloud.takeover
+    {
+        let mut own = cloud.spec.marathon.clone();
+        own.implementation = Implementation::MesosCloud;
+        takeover::add_job(inputs, resources, record, template(inputs, &own));
+    }
 }
 
 /// Admits its proxy, the agent of the apps proxy, standbys, which forward requests to the leader, and the masters and slaves that the original's libmesos talks to.
@@ -47,9 +68,8 @@ fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
 }
 
 /// The Marathon, and a guard with this program's image, which also has MesosCloud's own Marathon.
-fn template(inputs: &Inputs<'_>) -> PodTemplateSpec {
+fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
     let cloud = inputs.cloud;
-    let spec = &cloud.spec.marathon;
     // The name of its Service, which identifies the member.
     let host = inputs.own_host();
     let zookeeper = inputs.zk_hosts();
@@ -74,7 +94,7 @@ fn template(inputs: &Inputs<'_>) -> PodTemplateSpec {
             "env": [
                 {"name": "POD_NAME", "valueFrom": field("metadata.name")},
                 of_original(json!([
-                    {"name": "LIBPROCESS_IP", "valueFrom": field("status.podIP")},
+                    {"name": ORIGINALS_VARIABLE, "valueFrom": field("status.podIP")},
                     {"name": "LIBPROCESS_PORT", "value": MARATHON_LIBPROCESS_PORT.to_string()},
                 ])),
                 {"name": "MARATHON_HOSTNAME", "value": host},

@@ -12,6 +12,7 @@ pub(crate) mod pod;
 pub mod proxies;
 pub(crate) mod slaves;
 pub(crate) mod stateful_set;
+mod takeover;
 pub(crate) mod update;
 mod verdict;
 pub(crate) mod zookeeper;

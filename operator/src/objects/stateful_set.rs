@@ -12,6 +12,7 @@ use super::inputs::{Inputs, Resources, disruption_budget, metadata};
 use super::literal::object;
 use super::update::ChosenTemplate;
 use crate::state::size::Size;
+use crate::state::takeover::RECORD_ANNOTATION;
 
 /// Adds what ZooKeeper, the masters and Marathon have in common. Members listen on these `ports`.
 pub fn add_members(
@@ -45,6 +46,14 @@ fn stateful_set(inputs: &Inputs<'_>, component: Component, template: ChosenTempl
         let annotations = metadata.annotations.get_or_insert_default();
         annotations.insert(SIZED_FOR_ANNOTATION.to_owned(), sized_for);
     }
+    let record = cloud
+        .takeover
+        .record()
+        .filter(|_| component == Component::Marathon);
+    if let Some(record) = record {
+        annotations.insert(RECORD_ANNOTATION.to_owned(), json!(record).to_string());
+    }
+    let is_stopped = record.is_some_and(|record| record.step.stops_marathon());
     let disk = cloud.storage(component).map(|storage| {
         // The template of the claims cannot change in a live StatefulSet, which therefore keeps the size that it was created with, while
         // the disks themselves are enlarged.
@@ -64,7 +73,7 @@ fn stateful_set(inputs: &Inputs<'_>, component: Component, template: ChosenTempl
             ..metadata(cloud, component, cloud.id.object(component))
         },
         "spec": {
-            "replicas": members,
+            "replicas": if is_stopped { 0 } else { members },
             "selector": {"matchLabels": labels},
             // A single member is neither a ZooKeeper quorum nor able to start the masters' log.
             "podManagementPolicy": "Parallel",

@@ -7,6 +7,7 @@ use mesoscloud_crds::MesosCloud;
 use mesoscloud_crds::status::Leaders;
 
 use super::changes::changes;
+use super::marathon::takeover;
 use super::members::resizing::Resizing;
 use super::order::order;
 use super::slaves;
@@ -44,6 +45,7 @@ impl Built {
         let findings = [&cloud.findings[..], &self.under_way].concat();
         let (leaders, revision) = (self.leaders.clone(), self.revision.clone());
         Report::new(object, cloud, world, &self.resources, findings, leaders, revision)
+            .with_takeover(takeover::phase(object, cloud))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use k8s_openapi::api::batch::v1::Job;
 use kube::{Resource, ResourceExt as _};
 use mesoscloud_common::cloud::names::component_of;
 use serde::Serialize;
@@ -24,6 +25,9 @@ pub fn changes(
     let none = &BTreeSet::new();
     let mut config_maps = built.held_back_config_maps.clone();
     config_maps.retain(|name| live.config_maps.iter().any(|live| live.name_any() == *name));
+    // A Job cannot change.
+    let mut jobs: BTreeSet<_> = built.of::<Job>().map(|job| job.name.clone()).collect();
+    jobs.retain(|name| live.jobs.iter().any(|live| live.name_any() == *name));
     let all = Comparison { cloud, built, live };
     let kinds = [
         // First, so that no pod runs without its NetworkPolicy.
@@ -38,6 +42,7 @@ pub fn changes(
         all.of(&live.daemon_sets, held_back),
         all.of(&live.disruption_budgets, none),
         all.of(&live.cron_jobs, none),
+        all.of(&live.jobs, &jobs),
     ];
     let (applied, deleted): (Vec<_>, Vec<_>) = kinds.into_iter().unzip();
     let deleted = deleted.into_iter().rev();

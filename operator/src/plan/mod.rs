@@ -69,6 +69,9 @@ fn next_step(
         return Ok(Step::Withdraw(withdrawal));
     }
 
+    // One implementation of Marathon follows the other in steps.
+    marathon::takeover::advance(object, &mut cloud, world);
+
     // What cannot work in the running cluster is refused, so that the rest of the cloud is still managed.
     refuse_impossible(&mut cloud, world, &leading)?;
 

@@ -12,5 +12,6 @@ pub(crate) mod marathon_info;
 pub(crate) mod marathon_queue;
 pub mod member;
 pub mod size;
+pub(crate) mod takeover;
 pub(crate) mod validate;
 pub mod world;

@@ -12,6 +12,7 @@ use mesoscloud_common::cloud::reason;
 use mesoscloud_common::cloud::version::Version;
 use mesoscloud_common::cloud::zk_url::zk_url;
 use mesoscloud_crds::spec::{DERIVED_VARIABLES, Engine, PodSettings, PortRange, Storage};
+use mesoscloud_crds::status::TakeoverPhase;
 use mesoscloud_crds::{MesosCloud, MesosCloudSpec};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -19,6 +20,7 @@ use serde_json::Value;
 
 use super::host_ports::{HostPorts, published};
 use super::size::{Size, size_of};
+use super::takeover::Takeover;
 use super::world::{Objects, World};
 use crate::state::member::program_of;
 
@@ -45,6 +47,10 @@ pub struct ValidatedCloud {
     pub customizations: BTreeMap<Component, PodCustomization>,
     /// Components whose pods stay as they are, because their part of the spec cannot work.
     pub refused: BTreeSet<Component>,
+    /// A change of `marathon.implementation`. While it is under way, the spec here names the Marathon from before.
+    pub takeover: Takeover,
+    /// Whether the status reports such a change, or that no Marathon is ready after it.
+    pub is_changing_marathon: bool,
     /// What is wrong with the cloud, or under way.
     pub findings: Vec<Finding>,
 }
@@ -179,6 +185,12 @@ pub fn validate(cloud: &MesosCloud, cluster_domain: &str, world: &World) -> Vali
         host_ports: world.host_ports,
         customizations,
         refused: findings.iter().filter_map(|finding| finding.component).collect(),
+        takeover: Takeover::None,
+        is_changing_marathon: cloud.status.as_ref().is_some_and(|status| {
+            status
+                .takeover
+                .is_some_and(|phase| phase != TakeoverPhase::Completed || status.marathon.ready == 0)
+        }),
         findings,
     }
 }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
-use k8s_openapi::api::batch::v1::CronJob;
+use k8s_openapi::api::batch::v1::{CronJob, Job};
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node, NodeCondition, NodeSelector, PersistentVolumeClaim, Pod, Service, ServiceAccount,
 };
@@ -78,6 +78,8 @@ pub struct Objects {
     pub network_policies: Vec<Arc<NetworkPolicy>>,
     /// The scheduled backups.
     pub cron_jobs: Vec<Arc<CronJob>>,
+    /// The steps of a takeover.
+    pub jobs: Vec<Arc<Job>>,
     /// Objects that the API server stores otherwise than the operator has applied them, because a webhook changes them, such as the
     /// addresses of images: their UIDs, and their generations then. Applied again, they would be changed again.
     pub altered: BTreeMap<String, i64>,
@@ -153,6 +155,7 @@ impl Objects {
             "DaemonSet" => put(&mut self.daemon_sets, object),
             "PodDisruptionBudget" => put(&mut self.disruption_budgets, object),
             "CronJob" => put(&mut self.cron_jobs, object),
+            "Job" => put(&mut self.jobs, object),
             "NetworkPolicy" => put(&mut self.network_policies, object),
             _ => {}
         }

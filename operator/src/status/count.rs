@@ -116,6 +116,8 @@ fn count_members(none: Count, cloud: &ValidatedCloud, world: &World, built: Opti
             // Not the size for now, while members are added or removed.
             Component::ZooKeeper => cloud.spec.zookeeper.replicas,
             Component::Master => cloud.spec.masters.replicas,
+            // A takeover stops them for a moment.
+            _ if cloud.takeover.record().is_some() => cloud.spec.marathon.replicas,
             _ => present,
         }),
         ready: number_of(pods.iter().filter(|pod| is_ready(pod))),

@@ -6,7 +6,7 @@ use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::names::PAUSED_ANNOTATION;
 use mesoscloud_common::cloud::reason;
-use mesoscloud_crds::status::{Backups, Endpoint, Leaders, Members};
+use mesoscloud_crds::status::{Backups, Endpoint, Leaders, Members, TakeoverPhase};
 use mesoscloud_crds::{MesosCloud, MesosCloudStatus};
 
 use super::backups::{self, keep_later};
@@ -37,6 +37,7 @@ pub struct Report {
     /// The id of Marathon's framework, if it is known and accepted.
     pub(super) framework: Option<String>,
     pub(super) backups: Option<Backups>,
+    pub(super) takeover: Option<TakeoverPhase>,
     /// The changes that are held back, if the cloud is paused.
     pub(super) held_back: Option<Vec<String>>,
 }
@@ -119,6 +120,13 @@ impl Report {
         self
     }
 
+    /// The same report with the phase of a takeover.
+    #[must_use]
+    pub fn with_takeover(mut self, phase: Option<TakeoverPhase>) -> Self {
+        self.takeover = phase;
+        self
+    }
+
     /// The same report for a paused cloud, in which these actions are held back.
     #[must_use]
     pub fn paused(mut self, actions: &[Action]) -> Self {
@@ -197,6 +205,7 @@ impl Report {
             revision: self.revision.made_by.clone(),
             framework_id: self.framework.clone().or(previous.framework_id),
             backup,
+            takeover: self.takeover,
         }
     }
 

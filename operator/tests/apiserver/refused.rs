@@ -63,10 +63,6 @@ async fn a_bad_value_is_refused_with_an_explanation() {
             "marathon.replicas must be at least 1",
         ),
         (
-            json!({"marathon": {"implementation": "MesosCloud", "image": "mesosphere/marathon:v1.11.24"}}),
-            "marathon.image names the original Marathon",
-        ),
-        (
             json!({"marathon": {"resources": {"limits": {"memory": "1GB"}}}}),
             "must be a quantity of Kubernetes",
         ),
@@ -264,9 +260,8 @@ async fn a_forbidden_change_is_refused_with_an_explanation() {
     )
     .await;
     let own = json!({"marathon": {"implementation": "MesosCloud"}});
-    create_cloud(&client, &cloud("four", "own-marathon", own.clone())).await;
+    create_cloud(&client, &cloud("four", "own-marathon", own)).await;
     let table = [
-        ("three-masters", own, "marathon.implementation cannot change"),
         (
             "own-marathon",
             json!({"marathon": {"implementation": "Mesosphere"}}),
@@ -338,6 +333,30 @@ async fn a_forbidden_change_is_refused_with_an_explanation() {
     // Volumes never shrink, so a size that their class cannot give can be taken back.
     let smaller = json!({"spec": {"masters": {"storage": {"size": "512Mi"}}}});
     merge_patch(&api, "three-masters", smaller).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_cloud_that_was_taken_over_can_return_to_the_original() {
+    let (_server, client) = ApiServer::shared().await;
+    create_namespace(&client, "takeover").await;
+    let api = Api::<MesosCloud>::namespaced(client.clone(), "takeover");
+    let original = json!({"marathon": {"image": "mesosphere/marathon:v1.11.24"}});
+    create_cloud(&client, &cloud("takeover", "blue", original)).await;
+    let line = |value| json!({"spec": {"marathon": {"implementation": value}}});
+    merge_patch(&api, "blue", line(json!("MesosCloud"))).await;
+    let (params, back) = (PatchParams::default(), Patch::Merge(line(json!(null))));
+    let error = api.patch("blue", &params, &back).await.unwrap_err().to_string();
+    assert!(error.contains("has never had this cloud's apps"), "{error}");
+    let status = Patch::Merge(json!({"status": {"takeover": "Completed"}}));
+    api.patch_status("blue", &params, &status).await.unwrap();
+    assert!(
+        !api.patch("blue", &params, &back)
+            .await
+            .unwrap()
+            .spec
+            .marathon
+            .is_own()
+    );
 }
 
 /// A definition without today's rules, as an earlier release could have had it, takes a cloud that breaks them.

@@ -27,6 +27,7 @@ mod fixed_schedules;
 mod operator;
 mod safety;
 mod schedule;
+mod takeover;
 
 use std::io::Write as _;
 use std::sync::LazyLock;

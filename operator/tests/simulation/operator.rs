@@ -219,6 +219,7 @@ impl Simulation {
             disruption_budgets: disruption_budgets.disruption_budgets.clone(),
             network_policies: network_policies.network_policies.clone(),
             cron_jobs: Vec::new(),
+            jobs: deployments.jobs.clone(),
             altered: self.altered.clone(),
         })
     }

@@ -53,6 +53,7 @@ impl Simulation {
                 || template(live) == template(&desired.content)
                 || note(live, "cause-hash") != note(&desired.content, "cause-hash")
                 || has_moved
+                || live["spec"]["replicas"] == 0
                 || is_reverted
                 || is_approved
                 || has_turn(&self.cloud),

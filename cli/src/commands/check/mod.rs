@@ -2,6 +2,7 @@
 
 mod operator;
 mod state;
+mod takeover;
 
 use std::path::PathBuf;
 

@@ -11,6 +11,7 @@ use mesoscloud_crds::status::{BackupResult, MesosCloudStatus};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use tokio::join;
 
+use super::takeover;
 use crate::backup::mark::Mark;
 use crate::cluster::cloud::Cloud;
 use crate::cluster::conditions::is_problem;
@@ -44,6 +45,7 @@ pub async fn check(client: &Client, object: MesosCloud) -> Vec<Finding> {
         declared.items
     });
     findings.extend(apps(declared, others));
+    findings.extend(Box::pin(takeover::check(&cloud)).await);
     findings
 }
 

@@ -47,7 +47,7 @@ pub async fn measure(fixture: &Fixture, goals: &mut Goals) -> Result {
     app.wait_until_served(2).await?;
     create_deployment(fixture).await?;
 
-    let requests = Requests::start_at_rate(fixture, NAME, RATE).await?;
+    let requests = Requests::start_at(fixture, (SAMPLE_NAMESPACE, NAME), "/", RATE).await?;
     for (fault, what) in [
         (Fault::Restart, "rolling restarts"),
         (Fault::TaskDies, "deaths of a task"),
@@ -163,7 +163,8 @@ async fn time_new_tasks(app: &ServedApp, goals: &mut Goals) -> Result {
     }
     let longest = delays.iter().copied().fold(0.0, f64::max);
     let median = median(delays);
-    let result = format!("from healthy to the first request: {median:.3} s in the median, {longest:.3} s at most");
+    let result =
+        format!("from healthy to the first request: {median:.3} s in the median, {longest:.3} s at most");
     println!("{result}");
     goals.add(result, median <= 0.5);
     Ok(())

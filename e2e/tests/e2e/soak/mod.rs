@@ -16,5 +16,6 @@ mod proxy_users;
 mod rollout;
 mod scaling;
 mod slaves;
+mod takeover;
 mod two_clouds;
 mod versions;

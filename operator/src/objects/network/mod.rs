@@ -13,6 +13,7 @@ use k8s_openapi::api::core::v1::Node;
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicyPeer};
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::names::MANAGER;
+use mesoscloud_common::cloud::takeover;
 use mesoscloud_crds::spec::{Engine, PortRange, ServiceType};
 use serde_json::{Value, json};
 
@@ -61,13 +62,16 @@ pub fn policy(inputs: &Inputs<'_>, component: Component, admitted: &[Value]) -> 
     }))
 }
 
-/// Pods of these components of the cloud.
+/// Pods of these components of the cloud. Those of a takeover count as Marathons.
 pub fn components(inputs: &Inputs<'_>, components: &[Component]) -> Peers {
     let enabled = components
         .iter()
         .filter(|each| each.is_enabled(&inputs.cloud.spec.proxies));
     let peers = enabled.map(|each| component(inputs.cloud, *each));
-    Peers::These(peers.collect())
+    let has_jobs = components.contains(&Component::Marathon) && inputs.cloud.takeover.record().is_some();
+    let jobs =
+        || object(json!({"podSelector": {"matchLabels": inputs.cloud.id.labels_of(takeover::COMPONENT)}}));
+    Peers::These(peers.chain(has_jobs.then(jobs)).collect())
 }
 
 fn component(cloud: &ValidatedCloud, component: Component) -> NetworkPolicyPeer {

@@ -23,6 +23,9 @@ use crate::objects::literal::object;
 use crate::objects::network::{self, admit, port};
 use crate::objects::update::ChosenTemplate;
 
+/// How long reads wait for a Marathon during a takeover, in which pods have to start: the most that `holdTimeout` allows.
+const TAKEOVER_HOLD_MS: u32 = 30_000;
+
 /// Adds the proxies' objects. `config` returns the configuration of each, or `None` to keep the live one.
 pub fn build(inputs: &Inputs<'_>, resources: &mut Resources, config: impl Fn(Kind) -> Option<ProxyConfig>) {
     let spec = &inputs.cloud.spec.proxies;
@@ -204,11 +207,15 @@ pub fn config(inputs: &Inputs<'_>, kind: Kind) -> Option<ProxyConfig> {
         let service = inputs.addresses.get(&id.member(Component::ZooKeeper, n))?;
         Some(format!("{}:{ZOOKEEPER_PORT}", service.ip))
     });
+    let mut following = following(inputs, ensemble.collect(), path);
+    if kind == Kind::Marathon && inputs.cloud.is_changing_marathon && following.hold_timeout_ms > 0 {
+        following.hold_timeout_ms = TAKEOVER_HOLD_MS;
+    }
     let config = haproxy::config(
         kind,
         &servers?,
         leader,
-        following(inputs, ensemble.collect(), path),
+        following,
         Access::of(&spec.proxies),
         None,
     );

@@ -15,7 +15,7 @@ pub use mesoscloud_common::cloud::names::{UPDATE_ANNOTATION, UPDATE_SLAVES_ANNOT
 use mesoscloud_crds::MesosCloud;
 
 pub use self::cause::cause_hash;
-pub use self::template::{ChosenTemplate, LivePods, OPERATOR_IMAGE, Origin, Terms, is_offered};
+pub use self::template::{ChosenTemplate, LivePods, OPERATOR_IMAGE, Origin, Terms, is_offered, with_image};
 use crate::state::world::Turn;
 
 /// Which pods of a cloud the running operator may recreate although only the operator has changed.

@@ -156,6 +156,19 @@ impl ChosenTemplate {
             is_held_back,
         }
     }
+
+    /// The template of a live workload with these annotations, whatever has changed.
+    pub fn kept(template: &PodTemplateSpec, annotations: &BTreeMap<String, String>) -> Self {
+        let names = [CURRENT, FORMER].into_iter().flat_map(<[&str; 2]>::from);
+        let kept = names
+            .chain([CAUSE, KEPT])
+            .filter_map(|name| annotations.get_key_value(name));
+        Self {
+            template: template.clone(),
+            annotations: kept.map(|(name, value)| (name.clone(), value.clone())).collect(),
+            is_held_back: true,
+        }
+    }
 }
 
 /// Whether a name in the pods' hosts file has another address now.
@@ -170,7 +183,7 @@ fn have_hosts_moved(live: &PodTemplateSpec, built: &PodTemplateSpec) -> bool {
 }
 
 /// The same template with this image of the operator.
-fn with_image(mut template: PodTemplateSpec, image: &str) -> PodTemplateSpec {
+pub fn with_image(mut template: PodTemplateSpec, image: &str) -> PodTemplateSpec {
     let pod = template.spec.iter_mut();
     let containers = pod.flat_map(|pod| {
         pod.init_containers

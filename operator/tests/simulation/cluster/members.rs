@@ -222,6 +222,7 @@ impl Cluster {
             }
         }
         self.objects.pods = self.members.iter().filter_map(|m| m.shown_pod.clone()).collect();
+        self.objects.pods.extend(self.takeover.pods.iter().cloned());
         if self.shown_disks != self.disks {
             self.shown_disks = self.disks.clone();
             let disks = self.disks.iter();

@@ -3,6 +3,7 @@
 pub mod copies;
 pub mod deletion;
 mod disks;
+pub mod jobs;
 mod members;
 mod nodes;
 
@@ -73,6 +74,7 @@ pub struct Cluster {
     pub highest_wins: bool,
     /// The kind of object of which the API server refuses every change.
     pub refused_kind: Option<&'static str>,
+    pub takeover: jobs::Takeover,
     /// Number of writes that the API server has accepted.
     pub writes: usize,
     /// Number of UIDs that were given out.
@@ -101,6 +103,7 @@ impl Cluster {
             leaders: BTreeMap::new(),
             highest_wins: false,
             refused_kind: None,
+            takeover: jobs::Takeover::default(),
             writes: 0,
             uids: 0,
         }
@@ -327,6 +330,7 @@ impl Cluster {
                 self.store(key, object);
             }
         }
+        self.run_jobs();
         self.show_members();
     }
 
