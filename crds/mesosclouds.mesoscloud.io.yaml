@@ -297,7 +297,7 @@ spec:
                       rule: self.all(variable, !(variable.name in ["LIBPROCESS_IP", "LIBPROCESS_PORT", "MARATHON_HOSTNAME", "MARATHON_MASTER", "MARATHON_ZK", "MESOS_CGROUPS_ROOT", "MESOS_HOSTNAME", "MESOS_IP", "MESOS_MASTER", "MESOS_PORT", "MESOS_QUORUM", "MESOS_WORK_DIR", "MESOS_ZK", "POD_NAME", "ZOOCFGDIR"]))
                   image:
                     default: mesoscloud/marathon:1.1.1-centos-7
-                    description: 'Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, leave it out.'
+                    description: 'Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, only the way back uses it.'
                     maxLength: 1024
                     minLength: 1
                     type: string
@@ -323,13 +323,13 @@ spec:
                     type: array
                   implementation:
                     description: |-
-                      Which Marathon runs: by default the original, `Mesosphere`. It cannot change, because neither reads the other's apps.
+                      Which Marathon runs: by default the original, `Mesosphere`.
 
                       - `Mesosphere`: the original, from `image`.
                       - `MesosCloud`: its successor with the same API, from the operator's image.
 
-                      To switch, create a second cloud, and move the apps there with `kubectl mesos export`. Differences between the two:
-                      <https://github.com/mesoscloud/operator/blob/HEAD/marathon/README.md>
+                      A change to `MesosCloud` takes the original's apps over, without restarting a task. Only such a cloud can change back:
+                      <https://github.com/mesoscloud/operator/blob/HEAD/docs/takeover.md>
                     enum:
                     - Mesosphere
                     - MesosCloud
@@ -456,11 +456,6 @@ spec:
                     - message: 'marathon.zkPath cannot change: Marathon would forget its apps'
                       rule: self == oldSelf
                 type: object
-                x-kubernetes-validations:
-                - message: 'marathon.implementation cannot change, because neither Marathon reads the other''s apps: create a second cloud with the other one, and bring the apps there with `kubectl mesos export`'
-                  rule: (has(self.implementation) && self.implementation == 'MesosCloud') == (has(oldSelf.implementation) && oldSelf.implementation == 'MesosCloud')
-                - message: 'marathon.image names the original Marathon, but marathon.implementation is MesosCloud, which is in the operator''s image: remove one of them'
-                  rule: '!(has(self.implementation) && self.implementation == ''MesosCloud'') || self.image == ''mesoscloud/marathon:1.1.1-centos-7'''
               masters:
                 default:
                   guard: true
@@ -2515,6 +2510,14 @@ spec:
                 - summary
                 - updated
                 type: object
+              takeover:
+                description: How far a takeover of the original Marathon has come.
+                enum:
+                - TakingOver
+                - Completed
+                - Reverting
+                nullable: true
+                type: string
               zookeeper:
                 default:
                   desired: 0
@@ -2558,6 +2561,8 @@ spec:
         x-kubernetes-validations:
         - message: metadata.name must start with a letter, contain only a-z, 0-9 and '-', and have at most 40 characters, because Services and pods are named after it
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$')
+        - message: 'marathon.implementation cannot change to the original, which has never had this cloud''s apps: create a second cloud with the original, and bring the apps there with `kubectl mesos export`'
+          rule: has(self.spec) && has(self.spec.marathon) && has(self.spec.marathon.implementation) && self.spec.marathon.implementation == 'MesosCloud' || !(has(oldSelf.spec) && has(oldSelf.spec.marathon) && has(oldSelf.spec.marathon.implementation) && oldSelf.spec.marathon.implementation == 'MesosCloud') || has(oldSelf.status) && has(oldSelf.status.takeover)
     served: true
     storage: true
     subresources:

@@ -99,10 +99,10 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [list, watch, patch, delete]
-  # Removes what the slaves of a deleted cloud have left on the nodes.
+  # Removes what the slaves of a deleted cloud have left on the nodes, and runs the steps of a takeover.
   - apiGroups: [batch]
     resources: [jobs]
-    verbs: [create]
+    verbs: [get, list, watch, create, patch, delete]
   # The backups of `spec.backup`.
   - apiGroups: [batch]
     resources: [cronjobs]

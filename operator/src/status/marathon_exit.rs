@@ -14,14 +14,28 @@ struct Cause {
     page: Option<&'static str>,
 }
 
-const CAUSES: [Cause; 8] = [
-    // These three are of MesosCloud's own Marathon.
+const CAUSES: [Cause; 10] = [
+    // These five are of MesosCloud's own Marathon.
     Cause {
         exit_code: None,
         log_line: Some("ZooKeeper has apps of the original Marathon"),
         what: "cannot read the apps of an earlier cloud, whose volumes ZooKeeper uses",
         remedy: "Delete this cloud, and create it again with spec.marathon.implementation: Mesosphere, which reads them. \
-                 Then move them to a second cloud",
+                 Then take them over",
+        page: Some(OWN_MARATHON),
+    },
+    Cause {
+        exit_code: None,
+        log_line: Some("ZooKeeper has a takeover that is not complete"),
+        what: "cannot go on with the takeover of an earlier cloud, whose volumes ZooKeeper uses",
+        remedy: "Delete this cloud, and create it again with spec.marathon.implementation: Mesosphere. Then take its apps over again",
+        page: Some(OWN_MARATHON),
+    },
+    Cause {
+        exit_code: None,
+        log_line: Some("ZooKeeper has a takeover whose "),
+        what: "finds that somebody has changed ZooKeeper since the takeover",
+        remedy: "Restore a backup, or set spec.marathon.implementation back to Mesosphere",
         page: Some(OWN_MARATHON),
     },
     Cause {
@@ -121,6 +135,16 @@ mod tests {
         let refused = "Migration from versions < Version(1, 6, 0, PERSISTENCE_STORE) are not supported";
         for (exit_code, log, expected) in [
             (1, foreign, Some("spec.marathon.implementation: Mesosphere")),
+            (
+                1,
+                "ERROR ZooKeeper has a takeover that is not complete",
+                Some("over again"),
+            ),
+            (
+                1,
+                "ERROR ZooKeeper has a takeover whose fence is gone",
+                Some("Restore a backup"),
+            ),
             (112, "", Some("exit code 112")),
             (1, unknown, Some("event_subscriber")),
             (1, misspelt, Some("MARATHON_HTPP_PORT")),

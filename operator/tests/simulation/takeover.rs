@@ -53,14 +53,14 @@ impl Simulation {
         Some(stalled.message.rsplit('=').next()?.to_owned())
     }
 
-    /// Runs until the Marathon of the spec serves. Returns the number of rounds.
-    fn complete(&mut self) -> usize {
+    /// Runs until the Marathon of the spec serves.
+    fn complete(&mut self) {
         let others = self.other_members();
-        let rounds = (1..MAX_ROUNDS).find(|_| {
+        let ends = (0..MAX_ROUNDS).any(|_| {
             self.run_checked_round();
             self.is_reported_ready()
         });
-        let rounds = rounds.unwrap_or_else(|| panic!("it never ends: {:#?}", self.cloud.status));
+        assert!(ends, "{:#?}", self.cloud.status);
         self.settle();
         let is_own = self.cloud.spec.marathon.is_own();
         assert_eq!(self.cluster.marathons().collect::<Vec<_>>(), [is_own; 2]);
@@ -69,7 +69,6 @@ impl Simulation {
         assert_eq!(phase, is_own.then_some(TakeoverPhase::Completed));
         assert!(self.cluster.objects.jobs.is_empty());
         assert!(others.is_empty() || self.other_members() == others);
-        rounds
     }
 
     fn other_members(&self) -> Vec<String> {
@@ -87,25 +86,49 @@ fn beginnings() -> [Simulation; 2] {
     })
 }
 
+/// All of these cases if `PROPTEST_CASES` is set, which takes minutes, and otherwise a sample.
+fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    const CASES_PER_TRIAL: usize = 7;
+    let is_soak = std::env::var_os("PROPTEST_CASES").is_some();
+    cases
+        .into_iter()
+        .step_by(if is_soak { 1 } else { CASES_PER_TRIAL })
+}
+
+/// The takeover and the way back, before each of their rounds.
+fn moments() -> Vec<Simulation> {
+    let mut moments = Vec::new();
+    for mut running in beginnings() {
+        while !running.is_reported_ready() {
+            assert!(moments.len() < MAX_ROUNDS);
+            moments.push(running.clone());
+            running.run_checked_round();
+        }
+    }
+    moments
+}
+
 #[test]
 fn it_ends_though_the_operator_is_interrupted_at_any_write() {
-    for start in beginnings() {
-        for interruption in [Interruption::Killed, Interruption::NoAnswer] {
-            for write in 0.. {
-                let mut simulation = start.clone();
-                simulation.interruption = Some((write, interruption));
-                simulation.complete();
-                if simulation.interruption.is_some() {
-                    assert!(write > 10, "{write}");
-                    break;
-                }
+    let mut cases = Vec::new();
+    for moment in moments() {
+        for write in 0..moment.clone().run_round() {
+            for interruption in [Interruption::Killed, Interruption::NoAnswer] {
+                cases.push((moment.clone(), (write, interruption)));
             }
         }
+    }
+    assert!(cases.len() > 40, "{}", cases.len());
+    for (mut simulation, interruption) in sample(cases) {
+        simulation.interruption = Some(interruption);
+        simulation.complete();
+        assert!(simulation.interruption.is_none());
     }
 }
 
 #[test]
 fn it_ends_though_any_command_fails() {
+    let mut cases = Vec::new();
     for start in beginnings() {
         for command in 0..3 {
             for mishap in [
@@ -117,10 +140,11 @@ fn it_ends_though_any_command_fails() {
                 let mut simulation = start.clone();
                 let before = std::iter::repeat_n(Mishap::None, command);
                 simulation.cluster.takeover.mishaps = before.chain([mishap; 2]).collect();
-                simulation.complete();
+                cases.push(simulation);
             }
         }
     }
+    sample(cases).for_each(|mut simulation| simulation.complete());
 }
 
 #[test]
@@ -137,15 +161,13 @@ fn it_ends_though_the_spec_changes_back_or_the_watches_lag_or_the_sets_are_delet
     };
     let delete = |simulation: &mut Simulation| simulation.cluster.delete_sets();
     let disturbances: [fn(&mut Simulation); 3] = [Simulation::change_implementation, lag, delete];
-    for mut running in beginnings() {
-        for _ in 0..running.clone().complete() {
-            running.run_checked_round();
-            for disturb in disturbances {
-                let mut simulation = running.clone();
-                disturb(&mut simulation);
-                simulation.complete();
-            }
-        }
+    // Before the first round, the API server would refuse to change the spec back.
+    let moments = moments().into_iter().skip(1);
+    for (mut simulation, disturb) in
+        sample(moments.flat_map(|moment| disturbances.map(|each| (moment.clone(), each))))
+    {
+        disturb(&mut simulation);
+        simulation.complete();
     }
 }
 

@@ -67,8 +67,16 @@ fn one_line_takes_the_apps_over_and_an_approval_gives_them_back() -> Result {
             stopped.elapsed()
         );
         assert_eq!(status.takeover, Some(TakeoverPhase::Completed));
-        let pod = cloud.pod_api().get("old-marathon-0").await?.spec.context("a spec")?;
-        assert_eq!(pod.containers[0].command, Some(vec!["/mesoscloud-marathon".to_owned()]));
+        let pod = cloud
+            .pod_api()
+            .get("old-marathon-0")
+            .await?
+            .spec
+            .context("a spec")?;
+        assert_eq!(
+            pod.containers[0].command,
+            Some(vec!["/mesoscloud-marathon".to_owned()])
+        );
         assert_eq!(marathon.wait_for_healthy_task("/web", None).await?.id, task.id);
         of_apps.assert_none_failed("the takeover").await?;
         of_api.assert_none_failed("the takeover").await?;
