@@ -149,7 +149,7 @@ impl Subscription {
                         let apps = state.missing();
                         let mut offer = offer.clone();
                         apps.iter()
-                            .flat_map(|app| launch(state, settings, app, &mut offer))
+                            .filter_map(|app| launch(state, settings, app, &mut offer))
                             .flatten()
                             .collect::<Vec<_>>()
                     });

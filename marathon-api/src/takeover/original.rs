@@ -101,12 +101,6 @@ struct Config {
 }
 
 #[derive(Deserialize)]
-struct Contents {
-    apps: Vec<Value>,
-    groups: Vec<Value>,
-}
-
-#[derive(Deserialize)]
 struct Pod {
     id: String,
 }
@@ -196,11 +190,11 @@ impl Original {
     }
 
     fn add_group(&mut self, shown: &Value, found: &mut Vec<Obstacle>) {
-        let read = parse::<OriginalGroup>("/v2/groups", shown);
-        let read = read.and_then(|group| Ok((group, parse::<Contents>("/v2/groups", shown)?)));
-        let (mut group, contents) = match read {
-            Ok(read) => read,
-            Err(obstacle) => return found.push(obstacle),
+        let group = OriginalGroup::deserialize(shown);
+        let (Ok(mut group), Some(apps), Some(groups)) =
+            (group, shown["apps"].as_array(), shown["groups"].as_array())
+        else {
+            return found.push(unexpected("/v2/groups"));
         };
         let own = shown.as_object().into_iter().flatten();
         let own = own.filter(|(name, _)| !matches!(name.as_str(), "id" | "apps" | "groups" | "pods"));
@@ -212,14 +206,17 @@ impl Original {
             *dependency = id::resolve(id::parent(&group.id), dependency);
         }
         self.groups.push(group);
-        for shown in contents.apps {
-            let read = read_definition(&shown, self.role.as_deref());
+        for shown in apps {
+            let read = read_definition(shown, self.role.as_deref());
             match read.and_then(|app| check_app(&app, None).map(|()| app)) {
-                Ok(app) => self.apps.push(OriginalApp { app, shown }),
+                Ok(app) => self.apps.push(OriginalApp {
+                    app,
+                    shown: shown.clone(),
+                }),
                 Err(error) => found.extend(rejections(shown["id"].as_str().unwrap_or("/"), "app", &error)),
             }
         }
-        for inner in &contents.groups {
+        for inner in groups {
             self.add_group(inner, found);
         }
     }
@@ -277,11 +274,13 @@ fn rejections(id: &str, kind: &str, error: &ValidationError) -> Vec<Obstacle> {
     reasons.map(|reason| Obstacle::lasting(reason).of(id)).collect()
 }
 
-/// The error does not quote the response, which may contain passwords.
 fn parse<T: DeserializeOwned>(path: &str, body: &Value) -> Result<T, Obstacle> {
-    T::deserialize(body).map_err(|_| {
-        Obstacle::lasting(format!(
-            "the response to GET {path} is not that of a Marathon from 1.1 to 1.11; check what responds at its address"
-        ))
-    })
+    T::deserialize(body).map_err(|_| unexpected(path))
+}
+
+/// It does not quote the response, which may contain passwords.
+fn unexpected(path: &str) -> Obstacle {
+    Obstacle::lasting(format!(
+        "the response to GET {path} is not that of a Marathon from 1.1 to 1.11; check what responds at its address"
+    ))
 }

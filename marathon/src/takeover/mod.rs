@@ -22,6 +22,7 @@ use std::process::ExitCode;
 
 use mesoscloud_marathon_api::takeover::{Obstacle, Outcome, Report};
 use mesoscloud_marathon_api::time::Timestamp;
+use tokio::signal::unix::{SignalKind, signal};
 
 use self::command::{Command, Step};
 use self::import::Import;
@@ -44,8 +45,9 @@ pub async fn main(
 ) -> ExitCode {
     let (command, flags) = Command::read(arguments);
     let report = match read_settings(variables, flags) {
-        Ok((settings, ensemble, masters)) => match run(&command, &settings, ensemble, masters).await {
-            Ok(report) | Err(Stop::End(report) | Stop::Occupied(report)) => report,
+        Ok((settings, ensemble, masters)) => tokio::select! {
+            result = run(&command, &settings, ensemble, masters) => result.unwrap_or_else(|stop| *stop.report),
+            Some(()) = terminated() => Report::new(Outcome::Failed, "a signal has ended the command; run it again"),
         },
         Err(error) if matches!(command.step, Some(Step::Commit | Step::Revert(_))) => {
             Report::new(Outcome::Failed, error)
@@ -66,6 +68,11 @@ pub async fn main(
         Outcome::Failed => ExitCode::FAILURE,
         _ => ExitCode::from(EXIT_STOPPED),
     }
+}
+
+/// The first process of a container would otherwise ignore this signal, and could still commit after its pod was deleted.
+async fn terminated() -> Option<()> {
+    signal(SignalKind::terminate()).ok()?.recv().await
 }
 
 fn print(report: &Report) {

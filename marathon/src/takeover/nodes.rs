@@ -62,7 +62,7 @@ pub enum Operation {
 
 impl Operation {
     /// How many bytes it takes in a request, with Marathon's path.
-    fn size(&self) -> usize {
+    pub fn size(&self) -> usize {
         const OVERHEAD_BYTES: usize = 256;
         match self {
             Self::Expect(path, _) | Self::Delete(path) => OVERHEAD_BYTES + path.len(),

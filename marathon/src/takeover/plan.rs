@@ -31,21 +31,24 @@ pub struct Plan {
 
 /// Why a command writes nothing.
 #[derive(Debug)]
-pub enum Stop {
-    /// It can go on when no Marathon stands for election.
-    Occupied(Report),
-    End(Report),
+pub struct Stop {
+    pub report: Box<Report>,
+    /// Whether it can go on when no Marathon stands for election.
+    pub needs_vacancy: bool,
 }
 
 impl From<Obstacle> for Stop {
     fn from(obstacle: Obstacle) -> Self {
-        Self::End(Report::blocked(vec![obstacle]))
+        Report::blocked(vec![obstacle]).into()
     }
 }
 
 impl From<Report> for Stop {
     fn from(report: Report) -> Self {
-        Self::End(report)
+        Self {
+            report: Box::new(report),
+            needs_vacancy: false,
+        }
     }
 }
 
@@ -163,7 +166,7 @@ pub fn commit(nodes: &Nodes, now: Timestamp) -> Result<Plan, Stop> {
     let changed = |what: &str| {
         let message =
             format!("{what}, so nothing was fenced; start the original again, and repeat the takeover");
-        Stop::End(Report::new(Outcome::Changed, message))
+        Stop::from(Report::new(Outcome::Changed, message))
     };
     let import = require_original(nodes)?.then(|| stored_import(nodes)).flatten();
     let import = import.ok_or_else(|| changed("no import is prepared"))?;
@@ -207,9 +210,10 @@ fn require_vacancy(nodes: &Nodes) -> Result<(), Stop> {
             "the Marathon at {address} still stands for election; stop it"
         ))
     };
-    Err(Stop::Occupied(Report::blocked(
-        candidates.iter().map(obstacle).collect(),
-    )))
+    Err(Stop {
+        report: Box::new(Report::blocked(candidates.iter().map(obstacle).collect())),
+        needs_vacancy: true,
+    })
 }
 
 /// Fails if a Marathon has stood for election since the nodes were read, and returns operations that fail if one stands at that moment.

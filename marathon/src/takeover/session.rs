@@ -99,7 +99,7 @@ impl Session {
         loop {
             let result = match self.read().await.map(|nodes| plan(&nodes)) {
                 Ok(Ok(Plan { writes, report })) => self.write_all(&writes).await.map(|()| Some(report)),
-                Ok(Err(Stop::Occupied(_))) if Instant::now() < deadline => {
+                Ok(Err(stop)) if stop.needs_vacancy && Instant::now() < deadline => {
                     let waited = timeout_at(deadline, self.wait_for_vacancy()).await;
                     waited.unwrap_or(Ok(())).map(|()| None)
                 }
@@ -164,7 +164,7 @@ impl Session {
         for operation in operations {
             match operation {
                 Operation::Expect(path, version) => {
-                    transaction.add_check_version(&self.path(path), *version)?
+                    transaction.add_check_version(&self.path(path), *version)?;
                 }
                 Operation::Set(path, data) => transaction.add_set_data(&self.path(path), data, None)?,
                 Operation::Delete(path) => transaction.add_delete(&self.path(path), None)?,

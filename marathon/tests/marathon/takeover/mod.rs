@@ -1,135 +1,16 @@
 //! The takeover, from the stand-in for the original (`e2e/original`) and its real tasks.
 
-use std::collections::BTreeMap;
+mod steps;
 
-use mesoscloud_marathon_api::takeover::{ChangeKind, Outcome, Report};
-use mesoscloud_support::marathon::{Marathon, Site};
+use mesoscloud_marathon_api::takeover::{ChangeKind, Outcome};
 use mesoscloud_support::mesos::Mesos;
-use mesoscloud_support::{eventually, http, seconds};
-use serde_json::{Value, json};
-use tempfile::{NamedTempFile, TempDir};
+use mesoscloud_support::{eventually, seconds};
+use serde_json::json;
 use tokio::task::spawn_blocking;
 
-const NEW: &str = "1.11.24";
-const OLD: &str = "1.1.1";
-
-/// Runs a command to its end.
-async fn takeover(site: &Site, line: &str, settings: &[(&str, &str)]) -> Report {
-    let file = NamedTempFile::new().unwrap();
-    let mut arguments: Vec<&str> = line.split_whitespace().collect();
-    arguments.extend(["--report", file.path().to_str().unwrap()]);
-    let mut program = site.start_takeover(&arguments, settings);
-    let (code, log) = spawn_blocking(move || (program.wait(), program.log()))
-        .await
-        .unwrap();
-    let report: Report = serde_json::from_slice(&std::fs::read(file).unwrap()).expect(&log);
-    assert_eq!(code == Some(0), report.outcome.is_success(), "{log}");
-    assert!(log.contains(&report.to_string()), "{log}");
-    report
-}
-
-async fn expect(site: &Site, line: &str, outcome: Outcome) -> Report {
-    let report = takeover(site, line, &[]).await;
-    assert_eq!(report.outcome, outcome, "{line}: {report}");
-    report
-}
-
-async fn ready(marathon: Marathon) -> Marathon {
-    marathon.framework_id().await;
-    marathon
-}
-
-/// Returns the exit code.
-async fn ended(mut marathon: Marathon) -> (Option<i32>, String) {
-    spawn_blocking(move || (marathon.program.wait(), marathon.program.log()))
-        .await
-        .unwrap()
-}
-
-async fn stop(marathon: Marathon) {
-    marathon.program.send_signal("TERM");
-    ended(marathon).await;
-}
-
-async fn get(marathon: &Marathon, path: &str) -> Value {
-    http::get(marathon.port, path).await.unwrap().json()
-}
-
-async fn send(marathon: &Marathon, method: &str, path: &str, body: Value) {
-    let headers = [("content-type", "application/json")];
-    let response = http::send(method, marathon.port, path, &headers, &body.to_string())
-        .await
-        .unwrap();
-    assert!(response.status < 300, "{method} {path}: {}", response.body);
-}
-
-async fn cancel_deployment(marathon: &Marathon) {
-    if let Some(id) = get(marathon, "/v2/deployments").await[0]["id"].as_str() {
-        send(
-            marathon,
-            "DELETE",
-            &format!("/v2/deployments/{id}?force=true"),
-            json!({}),
-        )
-        .await;
-    }
-}
-
-/// Where each task writes the id of its process.
-struct Processes(TempDir);
-
-impl Processes {
-    fn new() -> Self {
-        Self(TempDir::new().unwrap())
-    }
-
-    fn app(&self, id: &str, instances: u32) -> Value {
-        let cmd = format!(
-            "echo $$ > {}/$MESOS_TASK_ID; exec sleep 1000",
-            self.0.path().display()
-        );
-        json!({"id": id, "cmd": cmd, "cpus": 0.1, "mem": 32, "instances": instances})
-    }
-
-    /// Waits until exactly so many live, and returns them by the ids of their tasks.
-    async fn living(&self, count: usize) -> BTreeMap<String, String> {
-        eventually(&format!("{count} processes live"), seconds(60), async || {
-            let files = std::fs::read_dir(self.0.path()).unwrap().map(Result::unwrap);
-            let all = files.map(|file| {
-                (
-                    file.file_name().into_string().unwrap(),
-                    std::fs::read_to_string(file.path()).unwrap(),
-                )
-            });
-            let lives = |process: &str| {
-                std::fs::read(format!("/proc/{}/cmdline", process.trim()))
-                    .is_ok_and(|it| it.starts_with(b"sleep"))
-            };
-            Some(
-                all.filter(|(_, process)| lives(process))
-                    .collect::<BTreeMap<_, _>>(),
-            )
-            .filter(|living| living.len() == count)
-        })
-        .await
-    }
-}
-
-/// What a load balancer needs to know of an app's tasks.
-async fn servers(marathon: &Marathon, app: &str) -> Vec<Value> {
-    let app = get(marathon, &format!("/v2/apps{app}")).await;
-    let tasks = app["app"]["tasks"].as_array().unwrap().iter();
-    let server = |task: &Value| {
-        json!([
-            task["id"],
-            task["host"],
-            task["ports"],
-            task["version"],
-            task["healthCheckResults"][0]["alive"]
-        ])
-    };
-    tasks.map(server).collect()
-}
+use self::steps::{
+    NEW, OLD, Processes, cancel_deployment, crash, ended, expect, get, ready, send, servers, stop, takeover,
+};
 
 async fn every_task_keeps_its_process(version: &str) {
     let (mesos, processes) = (Mesos::shared().await, Processes::new());
@@ -185,15 +66,7 @@ async fn every_task_keeps_its_process(version: &str) {
     // That Mesos' news of an imported task arrives shows that its id is recognised.
     let (id, process) = before.iter().find(|(id, _)| id.starts_with("shop_web.")).unwrap();
     assert_eq!(processes.living(3).await, before);
-    assert!(
-        std::process::Command::new("kill")
-            .arg(process.trim())
-            .status()
-            .unwrap()
-            .success()
-    );
-    let replaced = async || Some(own.wait_for_tasks("/shop/web").await).filter(|ids| !ids.contains(id));
-    eventually("the task is replaced", seconds(60), replaced).await;
+    crash(&own, "/shop/web", id, process).await;
     let after = processes.living(3).await;
     assert!(
         before
@@ -233,15 +106,7 @@ async fn a_change_after_prepare_fences_nothing_but_a_new_task_is_kept() {
     let original = ready(site.start_original(OLD, &[])).await;
     expect(&site, "prepare", Outcome::Prepared).await;
     let (id, process) = processes.living(2).await.pop_first().unwrap();
-    assert!(
-        std::process::Command::new("kill")
-            .arg(process.trim())
-            .status()
-            .unwrap()
-            .success()
-    );
-    let replaced = async || Some(original.wait_for_tasks("/web").await).filter(|ids| !ids.contains(&id));
-    let tasks = eventually("the task is replaced", seconds(60), replaced).await;
+    let tasks = crash(&original, "/web", &id, &process).await;
     stop(original).await;
     expect(&site, "commit", Outcome::TakenOver).await;
     assert_eq!(ready(site.start()).await.wait_for_tasks("/web").await, tasks);

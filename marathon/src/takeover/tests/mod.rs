@@ -1,24 +1,30 @@
 //! The commands on the recorded nodes of a real original, in a ZooKeeper that is a map.
 
+mod zookeeper;
+
 use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::record::encode;
 use mesoscloud_marathon_api::takeover::{
-    ChangeKind, MARK_NODE, Original, Outcome, Report, Responses, read_definition,
+    ChangeKind, MARK_NODE, Original, Outcome, Responses, read_definition,
 };
 use mesoscloud_marathon_api::time::Timestamp;
+use rand::SeedableRng as _;
+use rand::distr::{Alphanumeric, SampleString as _};
+use rand::rngs::StdRng;
 use serde_json::{Value, json};
 
 use super::changes::own_state;
 use super::import::Import;
 use super::layout::Layout;
-use super::nodes::{Node, Nodes, Operation, Write};
+use super::nodes::{Nodes, Operation, Write};
 use super::plan::{self, Plan, Revert, Stop};
-use crate::storage::admission::{FENCE, STORAGE_VERSION, check_takeover};
+use crate::storage::admission::{FENCE, STORAGE_VERSION};
 
-const RECORDED: &str = include_str!("../../tests/recorded/takeover-1.11.24.json");
+const RECORDED: &str = include_str!("../../../tests/recorded/takeover-1.11.24.json");
 const ROOT: &str = "state/group/2/root";
 const CANDIDATE: &str = "leader-curator/_c_1-latch-0000000001";
 const NOW: Timestamp = Timestamp::EPOCH;
@@ -26,89 +32,6 @@ const DISCARD: Revert = Revert {
     dry_run: false,
     discard_changes: true,
 };
-
-impl Nodes {
-    /// Sets a node as another program would.
-    fn set(&mut self, path: &str, data: &[u8]) {
-        for (end, _) in path.match_indices('/').chain([(path.len(), "")]) {
-            assert!(self.apply(&Write::Create(vec![path[..end].to_owned()])));
-        }
-        assert!(self.operate(&Operation::Set(path.to_owned(), data.to_vec())));
-    }
-
-    fn remove(&mut self, path: &str) {
-        assert!(self.operate(&Operation::Delete(path.to_owned())));
-    }
-
-    /// Returns whether the parent exists.
-    fn count_child(&mut self, path: &str) -> bool {
-        let Some((parent, _)) = path.rsplit_once('/') else {
-            return true;
-        };
-        self.0
-            .get_mut(parent)
-            .map(|node| node.children_version += 1)
-            .is_some()
-    }
-
-    fn operate(&mut self, operation: &Operation) -> bool {
-        match operation {
-            Operation::Expect(path, version) => self.0.get(path).is_some_and(|node| node.version == *version),
-            Operation::Set(path, data) => {
-                let set = |node: &mut Node| (node.data, node.version) = (data.clone(), node.version + 1);
-                self.0.get_mut(path).map(set).is_some()
-            }
-            Operation::Delete(path) => {
-                self.below(path).next().is_none() && self.0.remove(path).is_some() && self.count_child(path)
-            }
-        }
-    }
-
-    /// Returns whether ZooKeeper would accept it.
-    fn apply(&mut self, write: &Write) -> bool {
-        match write {
-            Write::Create(paths) => paths.iter().all(|path| {
-                self.0.contains_key(path)
-                    || self.count_child(path) && self.0.insert(path.clone(), Node::default()).is_none()
-            }),
-            Write::ExpectChildren(path, version) => self
-                .0
-                .get(path)
-                .is_some_and(|node| node.children_version == *version),
-            Write::Transaction(operations) => {
-                let mut changed = self.clone();
-                let is_accepted = operations.iter().all(|operation| changed.operate(operation));
-                if is_accepted {
-                    *self = changed;
-                }
-                is_accepted
-            }
-        }
-    }
-
-    fn run(&mut self, command: impl Fn(&Self) -> Result<Plan, Stop>) -> Report {
-        match command(self) {
-            Ok(Plan { writes, report }) => {
-                assert!(writes.iter().all(|write| self.apply(write)));
-                report
-            }
-            Err(Stop::End(report) | Stop::Occupied(report)) => report,
-        }
-    }
-
-    fn admits_own(&self) -> bool {
-        match check_takeover(self.data(MARK_NODE), self.data(STORAGE_VERSION)) {
-            Ok(is_taken_over) => is_taken_over || self.0.contains_key("mesoscloud"),
-            Err(_) => false,
-        }
-    }
-
-    fn contents(&self, directory: &str) -> Vec<(&String, &Vec<u8>)> {
-        self.below(directory)
-            .map(|(path, node)| (path, &node.data))
-            .collect()
-    }
-}
 
 /// The recording as if its five deployments had been cancelled.
 fn recorded() -> (Nodes, Import) {
@@ -257,7 +180,7 @@ fn a_command_does_not_switch_once_a_marathon_or_another_command_has_come_between
     let disturbances: [fn(&mut Nodes); 3] = [
         |nodes| nodes.set(CANDIDATE, b"a:1"),
         |nodes| nodes.set("leader/member_0000000001", b"a:1"),
-        |nodes| nodes.set(MARK_NODE, &nodes.data(MARK_NODE).unwrap().to_vec()),
+        |nodes| nodes.0.get_mut(MARK_NODE).unwrap().version += 1,
     ];
     for (start, plan) in [
         (prepared(), commit(&prepared())),
@@ -409,4 +332,25 @@ fn records_are_stale_once_the_fence_is_gone() {
     assert!(!nodes.admits_own() && nodes.run(commit).needs_user());
     assert_eq!(nodes.run(revert).outcome, Outcome::Reverted);
     assert_eq!(nodes.data(STORAGE_VERSION).unwrap(), b"written by the original");
+}
+
+#[test]
+fn records_and_transactions_stay_within_the_size_of_a_request() {
+    let (mut nodes, mut import) = recorded();
+    let mut random = StdRng::seed_from_u64(1);
+    for id in ["/web", "/again", "/checked"] {
+        let mut app = App::clone(&import.tree.apps[id]);
+        app.cmd = Some(Alphanumeric.sample_string(&mut random, 500_000));
+        import.tree.apps.insert(id.to_owned(), app.into());
+    }
+    let prepare = |nodes: &Nodes| plan::prepare(nodes, &import);
+    for command in [&prepare as &dyn Fn(&Nodes) -> _, &commit] {
+        for write in command(&nodes).unwrap().writes {
+            if let Write::Transaction(operations) = &write {
+                assert!(operations.iter().map(Operation::size).sum::<usize>() < 1_000_000);
+            }
+            assert!(nodes.apply(&write));
+        }
+    }
+    assert!(own_state(&nodes).0.apps == import.tree.apps);
 }
