@@ -1,4 +1,5 @@
-//! What stands in the way of a takeover, in responses that were recorded from the originals.
+//! What stands in the way of a takeover, in responses that were recorded from the originals. Where a recording had a placeholder
+//! for a time, a port or an id, it has a fixed value.
 
 use mesoscloud_marathon_api::takeover::{Original, Responses, obstacles};
 use serde_json::{Value, json};
@@ -111,4 +112,16 @@ fn ports_that_the_original_derives_need_not_agree() {
     app["ports"] = json!([10_001]);
     let original = Original::read(&responses(&recorded)).unwrap();
     assert_eq!(original.apps[0].app.service_ports(), [10_001]);
+}
+
+#[test]
+fn roles_volumes_and_secrets_are_no_obstacles() {
+    for recorded in [NEW, OLD] {
+        let mut recorded = at_rest(recorded);
+        recorded["groups"]["apps"] = recorded["created"].clone();
+        recorded["info"]["marathon_config"]["mesos_role"] = json!("prod");
+        let original = Original::read(&responses(&recorded)).unwrap();
+        let app = &original.apps[0].app;
+        assert!(app.is_resident() && app.role == "prod", "{app:?}");
+    }
 }

@@ -8,6 +8,7 @@ use mesoscloud_marathon_api::takeover::{Change, ChangeKind};
 use super::instances::Instance;
 use super::nodes::Nodes;
 use crate::engine::apps::tree::{Group, Tree};
+use crate::engine::tasks::reservation::InstanceKey;
 use crate::engine::{Rules, State};
 use crate::storage::zookeeper::OWN_DIRECTORY;
 
@@ -74,6 +75,21 @@ fn differences<'a, T>(
         None => Some((id, ChangeKind::Deleted)),
     });
     others.chain(created.map(|id| (id, ChangeKind::Created)))
+}
+
+/// The apps with volumes that the original does not know.
+pub fn new_volumes(known: &[Instance], present: &State) -> Vec<Change> {
+    let known = known.iter().filter(|instance| instance.reservation.is_some());
+    let known: BTreeSet<InstanceKey> = known
+        .filter_map(|instance| InstanceKey::of(&instance.task.id))
+        .collect();
+    let new = present
+        .reservations
+        .values()
+        .filter(|it| it.is_usable() && it.has_data() && !known.contains(&it.key));
+    let apps: BTreeSet<String> = new.map(|it| it.key.app.clone()).collect();
+    let kind = ChangeKind::NewVolume;
+    apps.into_iter().map(|id| Change { id, kind }).collect()
 }
 
 /// The ids of the tasks that the original does not know as running.

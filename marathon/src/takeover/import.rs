@@ -2,20 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::record::encode;
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::takeover::Original;
 use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::instances::Instance;
+use super::instances::{Instance, ReservationState};
 use super::layout::{Layout, Stamp};
 use super::nodes::divide;
 use crate::engine::apps::tree::{Group, Tree};
 use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::tasks::health::{Health, ShownHealth};
 use crate::engine::tasks::ports;
+use crate::engine::tasks::reservation::{Reservation, Stage};
 use crate::engine::tasks::task::{IpAddress, Task, TaskFailure};
 use crate::engine::{Rules, State};
 use crate::mesos::TaskState;
@@ -56,15 +57,12 @@ impl Import {
     /// The import of an original whose nodes had this stamp before its API was read. It has no earlier definitions yet.
     pub fn new(original: Original, stamp: Stamp) -> Self {
         let groups = original.groups.into_iter().map(|group| {
-            let (dependencies, version) = (group.dependencies, group.version.to_string());
-            (
-                group.id,
-                Group {
-                    dependencies,
-                    version,
-                    enforce_role: group.enforce_role.unwrap_or_default(),
-                },
-            )
+            let imported = Group {
+                dependencies: group.dependencies,
+                version: group.version.to_string(),
+                enforce_role: group.enforce_role == Some(true),
+            };
+            (group.id, imported)
         });
         let shown = original.apps.iter().map(|app| &app.shown);
         let tasks = shown.clone().filter_map(|app| app["tasks"].as_array()).flatten();
@@ -115,7 +113,7 @@ impl Import {
     }
 
     /// The state in which MesosCloud's Marathon goes on.
-    pub fn state(&self, instances: Vec<Instance>) -> State {
+    pub fn state(&self, instances: Vec<Instance>, now: Timestamp) -> State {
         let mut state = State::new(Rules::default());
         state.framework = Some(self.framework.clone());
         state.groups.extend(self.tree.groups.clone());
@@ -125,11 +123,22 @@ impl Import {
             .iter()
             .map(|failure| (failure.app_id.clone(), failure.clone()));
         state.failures = failures.collect();
-        for Instance { mut task, .. } in instances {
+        for Instance {
+            mut task,
+            reservation,
+        } in instances
+        {
             // What is left of a deleted app is killed as unknown.
             let Some(app) = self.tree.apps.get(&task.app) else {
                 continue;
             };
+            task.role = task
+                .role
+                .or_else(|| Some(app.role.clone()))
+                .filter(|role| role != ANY_ROLE);
+            if let Some(reservation) = reservation.and_then(|it| reservation_of(&task, it, now)) {
+                state.reservations.insert(reservation);
+            }
             if !task.state.is_terminal() {
                 self.complete(&mut task, app);
                 state.tasks.insert(task);
@@ -177,4 +186,18 @@ impl Import {
             .map(|(name, data)| (format!("{OWN_DIRECTORY}/{name}"), data))
             .collect()
     }
+}
+
+/// One that the original was about to destroy is left out, and so is kept like any other of which there is no record.
+fn reservation_of(task: &Task, state: ReservationState, now: Timestamp) -> Option<Reservation> {
+    let mut reservation = Reservation::of(task, now)?;
+    match state {
+        ReservationState::Requested => {
+            (reservation.stage, reservation.task) = (Stage::Requested, reservation.key.task_id(0));
+        }
+        ReservationState::InUse => {}
+        ReservationState::Suspended => reservation.suspended_at = Some(now),
+        ReservationState::Released => return None,
+    }
+    Some(reservation)
 }

@@ -14,17 +14,27 @@ use super::nodes::Nodes;
 use super::protobuf::Message;
 use crate::engine::tasks::place::{self, Place};
 use crate::engine::tasks::task::{IpAddress, Task};
+use crate::engine::tasks::volume::VolumeId;
 use crate::mesos::{Attribute, Range, Ranges, Scalar, Set, TaskState, Text};
 
 /// An instance that has had an agent.
 #[derive(Debug)]
-#[expect(dead_code, reason = "the engine has no roles and volumes yet")]
 pub struct Instance {
-    /// Its last task, which may have ended. It has no checks yet.
+    /// Its last task, which may have ended. It has no checks yet, and no role before 1.9.
     pub task: Task,
-    pub role: Option<String>,
-    /// The persistence ids of its volumes, unless it was given up.
-    pub volumes: Vec<String>,
+    pub reservation: Option<ReservationState>,
+}
+
+/// What the original does with the reservation of an instance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReservationState {
+    /// It has asked for it, and it may never have been made.
+    Requested,
+    InUse,
+    /// It keeps it until the app is scaled up again.
+    Suspended,
+    /// It was about to destroy it.
+    Released,
 }
 
 /// All instances. The error is the path of a node that cannot be read.
@@ -45,7 +55,10 @@ fn from_protobuf(value: &[u8], now: Timestamp) -> Option<Instance> {
     /// Values of Mesos' `TaskState`.
     const LOST: u64 = 5;
     const KILLING: u64 = 8;
+    /// The first value of `Reservation.State.Type`.
+    const NEW: u64 = 1;
     let stored = Message::parse(value)?;
+    let reservation = stored.message(12);
     let time =
         |field| Some(Timestamp::EPOCH + Duration::from_millis(stored.number(field).filter(|at| *at > 0)?));
     let (id, host, staged_at, started_at) = (stored.text(1)?, stored.text(2)?, time(5), time(6));
@@ -78,13 +91,18 @@ fn from_protobuf(value: &[u8], now: Timestamp) -> Option<Instance> {
         started_at,
         killed_at: (state == TaskState::Killing).then_some(now),
         unreachable_since: (state == TaskState::Unreachable).then_some(now),
+        volumes: reservation
+            .iter()
+            .flat_map(|it| it.texts(1))
+            .map(VolumeId)
+            .collect(),
         ..Task::default()
     };
-    Some(Instance {
-        task,
-        role: None,
-        volumes: stored.message(12).unwrap_or_default().texts(1).collect(),
-    })
+    let reservation = reservation.map(|it| match it.message(2).and_then(|state| state.number(1)) {
+        Some(NEW) if state.is_terminal() => ReservationState::Requested,
+        _ => ReservationState::InUse,
+    });
+    Some(Instance { task, reservation })
 }
 
 /// Reads an `Attribute` (`mesos.proto`).
@@ -189,6 +207,12 @@ struct Network {
 #[serde(rename_all = "camelCase")]
 struct Reservation {
     volume_ids: Vec<Volume>,
+    state: Named,
+}
+
+#[derive(Deserialize)]
+struct Named {
+    name: String,
 }
 
 #[derive(Deserialize)]
@@ -249,9 +273,11 @@ impl Stored {
             slave: agent.agent_id,
             host: agent.host,
             state: TaskState::Killed,
+            role: self.role,
             ..Task::default()
         };
         let goal = self.state.goal.as_deref().unwrap_or("Running");
+        let has_had_task = !self.tasks_map.is_empty();
         if let Some((id, stored)) = self.tasks_map.pop_first() {
             let state = stored.status.condition.state()?;
             task = Task {
@@ -269,18 +295,21 @@ impl Stored {
             };
             self.reservation = self.reservation.or(stored.reservation);
         }
-        let reservation = self.reservation.filter(|_| goal != "Decommissioned");
-        let volumes = reservation
-            .into_iter()
-            .flat_map(|it| it.volume_ids)
+        let volumes = self
+            .reservation
+            .iter()
+            .flat_map(|it| &it.volume_ids)
             .map(|volume| {
                 let app = volume.run_spec_id.trim_start_matches('/').replace('/', "_");
-                format!("{app}#{}#{}", volume.container_path, volume.uuid)
+                VolumeId(format!("{app}#{}#{}", volume.container_path, volume.uuid))
             });
-        Some(Some(Instance {
-            task,
-            role: self.role,
-            volumes: volumes.collect(),
-        }))
+        task.volumes = volumes.collect();
+        let reservation = self.reservation.map(|it| match (goal, it.state.name.as_str()) {
+            ("Decommissioned", _) => ReservationState::Released,
+            ("Stopped", _) => ReservationState::Suspended,
+            (_, "new") if !has_had_task => ReservationState::Requested,
+            _ => ReservationState::InUse,
+        });
+        Some(Some(Instance { task, reservation }))
     }
 }

@@ -138,7 +138,7 @@ pub fn check(import: &Import, before: &Nodes, after: &Nodes, now: Timestamp) -> 
     }
     let (apps, tasks) = (
         count(tree.apps.len(), "app"),
-        import.state(instances).tasks.values().count(),
+        import.state(instances, now).tasks.values().count(),
     );
     let message = format!("{apps} with {} can be taken over", count(tasks, "task"));
     Ok(Report::new(Outcome::Ready, message))
@@ -175,7 +175,7 @@ pub fn commit(nodes: &Nodes, now: Timestamp) -> Result<Plan, Stop> {
     let replaced =
         replaced.ok_or_else(|| changed("the original's apps have changed since they were read"))?;
     require_vacancy(nodes)?;
-    let state = import.state(read_instances(&import, nodes, now)?);
+    let state = import.state(read_instances(&import, nodes, now)?, now);
     let message = format!(
         "the original is fenced; start MesosCloud's Marathon, which goes on with {} and {}",
         count(state.apps.len(), "app"),
@@ -289,7 +289,8 @@ fn consequences(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Report, 
         return Err(Obstacle::lasting(reason).into());
     }
     let known = read_instances(&import, nodes, now)?;
-    let changes = changes::since(&import.tree, &present, &unreadable);
+    let mut changes = changes::new_volumes(&known, &present);
+    changes.extend(changes::since(&import.tree, &present, &unreadable));
     let restarts = changes::unknown_tasks(&known, &present);
     let cost = format!(
         "undoes {} and restarts {}",

@@ -9,6 +9,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Method, Request, StatusCode};
+use mesoscloud_marathon_api::app::ANY_ROLE;
 use mesoscloud_marathon_api::takeover::{Obstacle, Original, Report, Responses, read_definition};
 use serde_json::Value;
 use tokio::sync::watch;
@@ -73,6 +74,10 @@ impl<'a> Survey<'a> {
             }
         };
         drop(responses);
+        let obstacles = setting_obstacles(self.settings, &original);
+        if !obstacles.is_empty() {
+            return Err(Report::blocked(obstacles).into());
+        }
         let (role, stamp) = (original.role.clone(), Layout::of(original.version).stamp(nodes));
         let mut import = Import::new(original, stamp);
         let paths = import.missing_versions().into_iter();
@@ -202,4 +207,22 @@ impl<'a> Survey<'a> {
         let result = result.map_err(|_| format!("no response within {RESPONSE_TIMEOUT:?}"))?;
         result.map_err(|error| error.to_string())
     }
+}
+
+/// The settings with which this Marathon would not go on as the original does.
+fn setting_obstacles(settings: &Settings, original: &Original) -> Vec<Obstacle> {
+    let role = original.role.as_deref().unwrap_or(ANY_ROLE);
+    let other_role = (settings.mesos_role != role).then(|| {
+        Obstacle::lasting(format!(
+            "the original has the role {role}, and this Marathon has {}; use the original's --mesos_role",
+            settings.mesos_role
+        ))
+    });
+    let apps = original.apps.iter().map(|it| &it.app);
+    let without_secrets = apps.filter(|app| !app.secrets.is_empty() && settings.secrets_directory.is_none()).map(|app| {
+        let reason = "its next task could not start without its secrets; provide them with --secrets_directory, or in a cloud, with \
+                      spec.marathon.secretName";
+        Obstacle::lasting(reason).of(&app.id)
+    });
+    other_role.into_iter().chain(without_secrets).collect()
 }

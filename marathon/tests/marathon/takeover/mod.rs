@@ -1,6 +1,7 @@
 //! The takeover, from the stand-in for the original (`e2e/original`) and its real tasks.
 
 mod steps;
+mod volumes;
 
 use mesoscloud_marathon_api::takeover::{ChangeKind, Outcome};
 use mesoscloud_support::mesos::Mesos;
@@ -190,6 +191,10 @@ async fn obstacles_are_named_and_nothing_is_written() {
         (
             &[principal, login, ("MARATHON_PLUGIN_DIR", "/p")],
             "there are no plug-ins",
+        ),
+        (
+            &[principal, login, ("MARATHON_MESOS_ROLE", "other")],
+            "use the original's --mesos_role",
         ),
         (&[principal, login], "0 apps with 0 tasks can be taken over"),
     ] {
