@@ -66,6 +66,11 @@ pub struct Marathon {
         "marathon.taskUser must be the name of a user, such as root: Mesos looks it up by name"
     ))]
     pub task_user: String,
+    /// A Secret in this namespace whose keys the apps can name in their `secrets`, with `implementation: MesosCloud`. Everyone who can
+    /// create an app can read all of it. While it or a key is missing, only the apps that need it wait.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253))]
+    pub app_secrets: Option<String>,
     /// How the pods are run.
     #[serde(flatten)]
     pub pod: PodSettings,
@@ -80,6 +85,7 @@ impl Default for Marathon {
             resources: default_resources(),
             zk_path: zk_path(),
             task_user: task_user(),
+            app_secrets: None,
             pod: PodSettings::default(),
         }
     }

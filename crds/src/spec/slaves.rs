@@ -34,7 +34,7 @@ pub struct Slaves {
     /// Whose Docker runs the tasks.
     ///
     /// - `Node`: the node's own, which clusters such as EKS, GKE and AKS do not have.
-    /// - `Pod`: one in each slave's pod, which needs nothing on the nodes.
+    /// - `Pod`: one in each slave's pod, which needs nothing on the nodes. The tasks' persistent volumes are lost with the pod.
     ///
     /// Either way, the namespace must admit privileged pods.
     #[serde(default)]

@@ -1,5 +1,6 @@
 //! The `docker` program, called as Mesos calls it.
 
+use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::{Context as _, Result};
@@ -106,9 +107,11 @@ impl Docker {
         add("env", format!("MESOS_CONTAINER_NAME={}", self.container));
         for volume in &container.volumes {
             let mode = volume.mode.to_lowercase();
+            // A relative path is in the sandbox, where persistent volumes are.
+            let source = Path::new(&self.sandbox).join(&volume.host_path);
             add(
                 "volume",
-                format!("{}:{}:{mode}", volume.host_path, volume.container_path),
+                format!("{}:{}:{mode}", source.display(), volume.container_path),
             );
         }
         for port in &docker.port_mappings {

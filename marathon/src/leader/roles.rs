@@ -4,13 +4,13 @@
 //! A master refuses the whole subscription if it does not allow one role. That must only hold back the apps with this role, so the others
 //! are then tried one at a time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What one master has said of roles.
 #[derive(Debug, Default)]
 pub struct Roles {
     /// Those of the last subscription that it has accepted.
-    accepted: Vec<String>,
+    accepted: BTreeSet<String>,
     /// Those that it does not allow, each with its error.
     pub refused: BTreeMap<String, String>,
     has_refused: bool,
@@ -38,7 +38,7 @@ impl Roles {
     }
 
     pub fn accept(&mut self, attempt: Vec<String>) {
-        self.accepted = attempt;
+        self.accepted = attempt.into_iter().collect();
     }
 
     /// Handles the error that a subscription got. Returns whether the next attempt has other roles.

@@ -5,7 +5,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt as _;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::names::{MARATHON_LIBPROCESS_PORT, MARATHON_PORT};
-use mesoscloud_crds::spec::{Implementation, Marathon};
+use mesoscloud_crds::spec::{Engine, Implementation, Marathon};
 use serde_json::{Value, json};
 
 use super::inputs::{Inputs, Resources};
@@ -22,6 +22,8 @@ const COMPONENT: Component = Component::Marathon;
 const RUN_DIR: &str = "/run/marathon";
 /// While this file exists, the Marathon has to be restarted.
 const FAILING: &str = "/run/marathon/failing";
+/// Where the keys of `appSecrets` are files.
+const SECRETS_DIR: &str = "/run/app-secrets";
 
 /// The variable with the user as which Marathon's tasks run.
 pub const TASK_USER: &str = "MARATHON_MESOS_USER";
@@ -84,6 +86,9 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
     ];
     let is_own = spec.is_own();
     let of_original = |part: Value| (!is_own).then_some(part);
+    let secrets = spec.app_secrets.as_ref().filter(|_| is_own);
+    // The work directory of such a slave is an emptyDir.
+    let has_ephemeral_agents = is_own && cloud.spec.slaves.engine == Engine::Pod;
     let template = json!({"spec": {
         "initContainers": [pod::guard(guard.as_flattened(), Some(RUN_DIR))],
         "containers": [{
@@ -101,6 +106,8 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
                 {"name": "MARATHON_MASTER", "value": cloud.zk_url(&cloud.spec.masters.zk_path)},
                 {"name": "MARATHON_ZK", "value": cloud.zk_url(&spec.zk_path)},
                 {"name": TASK_USER, "value": spec.task_user},
+                secrets.map(|_| json!({"name": "MARATHON_SECRETS_DIRECTORY", "value": SECRETS_DIR})),
+                has_ephemeral_agents.then(|| json!({"name": "MARATHON_EPHEMERAL_AGENTS", "value": "true"})),
                 of_original(json!({"name": "JAVA_OPTS", "value": java::options(&spec.resources, 512)})),
             ],
             "ports": [
@@ -111,6 +118,7 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
             "volumeMounts": [
                 {"name": "tmp", "mountPath": "/tmp"},
                 {"name": "run", "mountPath": RUN_DIR, "readOnly": true},
+                secrets.map(|_| json!({"name": "app-secrets", "mountPath": SECRETS_DIR, "readOnly": true})),
             ],
             "readinessProbe": http("/ping", MARATHON_PORT, PROMPT),
             "startupProbe": tcp(MARATHON_PORT, java::START),
@@ -120,7 +128,61 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
         "volumes": [
             {"name": "tmp", "emptyDir": {}},
             {"name": "run", "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}},
+            secrets.map(|name| json!({"name": "app-secrets", "secret": {"secretName": name, "optional": true}})),
         ],
     }});
     pod::template(inputs, COMPONENT, &spec.pod, template)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use mesoscloud_crds::status::Leaders;
+
+    use super::*;
+    use crate::objects::inputs::Peers;
+    use crate::objects::update::Updates;
+    use crate::state::fixtures::{cloud, valid_cloud};
+    use crate::state::member::variable;
+    use crate::state::world::Objects;
+
+    #[test]
+    fn only_our_marathon_gets_the_apps_secrets_and_is_told_of_slaves_that_lose_their_disks() {
+        for (implementation, engine, has_secrets, is_ephemeral) in [
+            ("MesosCloud", "Node", true, false),
+            ("MesosCloud", "Pod", true, true),
+            ("Mesosphere", "Pod", false, false),
+        ] {
+            let spec = json!({"marathon": {"implementation": implementation, "appSecrets": "apps"}, "slaves": {"engine": engine}});
+            let inputs = Inputs {
+                cloud: &valid_cloud(spec.clone()),
+                addresses: &BTreeMap::new(),
+                leaders: &Leaders::default(),
+                live_pods: &BTreeMap::new(),
+                updates: Updates::new(&cloud(spec), "operator", None),
+                live: &Objects::default(),
+                docker_client: false,
+                operator_namespace: "system",
+                slaves: Peers::All,
+            };
+            let pod = template(&inputs, &inputs.cloud.spec.marathon).spec.unwrap();
+            let (marathon, volumes) = (&pod.containers[0], pod.volumes.iter().flatten());
+            let secrets: Vec<_> = volumes.filter_map(|volume| volume.secret.as_ref()).collect();
+            let expected = has_secrets.then(|| json!({"secretName": "apps", "optional": true}));
+            assert_eq!(json!(secrets), json!(expected.as_slice()), "{implementation}");
+            let mut mounts = marathon.volume_mounts.iter().flatten();
+            let mounted = mounts.find(|mount| mount.name == "app-secrets");
+            assert_eq!(
+                mounted.map(|mount| mount.mount_path.as_str()),
+                variable(marathon, "MARATHON_SECRETS_DIRECTORY")
+            );
+            assert_eq!(mounted.is_some(), has_secrets);
+            assert_eq!(
+                variable(marathon, "MARATHON_EPHEMERAL_AGENTS").is_some(),
+                is_ephemeral,
+                "{implementation} {engine}"
+            );
+        }
+    }
 }

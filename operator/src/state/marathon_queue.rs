@@ -65,6 +65,8 @@ struct Delay {
 #[serde(default, rename_all = "camelCase")]
 struct Offers {
     reject_summary_last_offers: Beginning<Rejection, 20>,
+    /// What MesosCloud's Marathon waits for besides, such as a secret or a volume.
+    waiting_reason: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -92,6 +94,9 @@ impl Waiting {
     fn reason(&self) -> String {
         if self.is_delayed() {
             return "Marathon delays the next task, because the last one failed".to_owned();
+        }
+        if let Some(reason) = &self.processed_offers_summary.waiting_reason {
+            return format!("Marathon waits, because {reason}");
         }
         let mut reason = format!(
             "Marathon waits for a slave that offers all of this: {}",
@@ -156,7 +161,10 @@ mod tests {
             {"reason": "UnfulfilledConstraint", "declined": 2, "processed": 3},
         ]});
         let delayed = json!({"app": app(json!({})), "delay": {"timeLeftSeconds": 9, "overdue": false}});
+        let mut held = overdue(app(json!({})));
+        held["processedOffersSummary"] = json!({"waitingReason": "a secret is missing"});
         let table = [
+            (held, "Marathon waits, because a secret is missing"),
             (overdue(app(json!({"mem": 1_048_576}))), "1048576 MB of memory"),
             (overdue(app(mapped)), "32 MB of memory, port 80"),
             (

@@ -145,7 +145,13 @@ async fn prepare_docker(options: &Check) -> Result<Option<Ipv4Addr>, PreflightFa
     let has_secrets = Path::new(PULL_SECRETS_DIR).exists();
     let gateway = engine.gateway().await;
     let dns = dns_options(options, gateway);
-    let text = docker_wrapper::wrapper(&client, api, has_secrets.then_some((&renew, &credentials)), &dns);
+    let text = docker_wrapper::wrapper(
+        &client,
+        api,
+        has_secrets.then_some((&renew, &credentials)),
+        &dns,
+        &options.work_dir,
+    );
     let wrapper = options.run_dir.join("docker");
     fs::write(&wrapper, text)
         .and_then(|()| make_executable(&wrapper))

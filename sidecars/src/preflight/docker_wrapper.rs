@@ -10,6 +10,8 @@ use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 use mesoscloud_common::cloud::reason::DOCKER_CLIENT_NEEDED;
 use mesoscloud_common::cloud::version::Version;
 
+use super::docker_volumes;
+
 /// The newest API that is known to work with Mesos. Newer versions remove more and more old fields.
 const NEWEST_FOR_MESOS: Version = Version(1, 44);
 
@@ -69,12 +71,13 @@ pub fn choose(
 
 /// The wrapper script for a client, which only needs a shell. An app can have its own credentials in its HOME, as usual with Mesos. For
 /// other apps, the command `renew_credentials` writes credentials into the folder. `dns` are options for each container without DNS
-/// settings of its own.
+/// settings of its own. `work_dir` is the slave's.
 pub fn wrapper(
     client: &Client,
     api: Version,
     renew_credentials: Option<(&str, &Path)>,
     dns: &[String],
+    work_dir: &Path,
 ) -> String {
     // Mesos expects three numbers and a comma, without the suffixes of distributions.
     let plain = |c: char| c.is_ascii_digit() || c == '.';
@@ -85,7 +88,7 @@ pub fn wrapper(
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 DOCKER_API_VERSION={api}
 export PATH DOCKER_API_VERSION
-{credentials}{dns}case "$# $*" in
+{credentials}{dns}{volumes}case "$# $*" in
 "1 --version" | "3 -H "*" --version")
     echo "Docker version {version}, build unknown"
     ;;
@@ -101,6 +104,7 @@ esac
         version = &client.version[..end],
         path = client.path.display(),
         dns = add_to_run(dns),
+        volumes = docker_volumes::script(work_dir),
         credentials = renew_credentials.map_or_else(String::new, |(renew, folder)| {
             let folder = folder.display();
             format!(
@@ -207,7 +211,7 @@ mod tests {
         let renew = Some(("echo renew", Path::new("/c")));
         let wrapper = executable(
             "wrapper",
-            &wrapper(&client, api("1.44"), renew, &["--dns=1".to_owned()]),
+            &wrapper(&client, api("1.44"), renew, &["--dns=1".to_owned()], dir.path()),
         );
         let run = |args: &[&str]| {
             let output = Command::new(&wrapper).args(args).env_clear().output().unwrap();

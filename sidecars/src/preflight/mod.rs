@@ -12,6 +12,7 @@ mod check;
 pub(super) mod container_ids;
 mod credentials;
 mod dns;
+mod docker_volumes;
 mod docker_wrapper;
 pub(super) mod engine;
 mod hostname;

@@ -258,7 +258,7 @@ impl Mesos {
         let (about, mut status) = (&self.agents[number % AGENTS], status(number, id, "TASK_LOST"));
         match about.tasks.get(id) {
             _ if about.is_lost || about.number != number => {
-                status["unreachable_time"] = json!({"nanoseconds": 1})
+                status["unreachable_time"] = json!({"nanoseconds": 1});
             }
             _ if !about.is_registered => return,
             Some(task) => (status["state"], status["healthy"]) = (json!(task.state), json!(task.healthy)),
