@@ -3,6 +3,7 @@
 mod deployments;
 mod groups;
 mod history;
+mod residents;
 mod service_ports;
 
 use std::collections::BTreeMap;

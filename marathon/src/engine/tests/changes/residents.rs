@@ -1,0 +1,138 @@
+//! Roles of groups, and changes of apps with persistent volumes.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::{Marathon, app, app_with, violation};
+
+/// A group that enforces its role, with a resident app.
+fn database(size: u32, instances: u32) -> Value {
+    let volume = json!({"containerPath": "data", "mode": "RW", "persistent": {"size": size}});
+    let fields =
+        json!({"instances": instances, "ports": [], "container": {"type": "MESOS", "volumes": [volume]}});
+    json!({"groups": [{"id": "g", "enforceRole": true, "apps": [app_with("db", fields)]}]})
+}
+
+impl Marathon {
+    fn subscribed(root: &Value) -> Self {
+        let mut marathon = Self::with(root);
+        marathon.state.now = marathon.state.now + Duration::from_secs(10);
+        marathon.hear(json!({"type": "SUBSCRIBED", "subscribed": {"framework_id": {"value": "F"}}}));
+        marathon
+    }
+
+    /// Handles an event of Mesos, and returns the operations that follow.
+    fn hear(&mut self, event: Value) -> Vec<Value> {
+        self.state.handle_event(serde_json::from_value(event).unwrap());
+        let calls = self.store().calls;
+        let operations = calls
+            .iter()
+            .filter_map(|call| json!(call)["accept"]["operations"].as_array().cloned());
+        operations.flatten().collect()
+    }
+
+    fn offer(&mut self, resources: &Value) -> Vec<Value> {
+        let offer = json!({
+            "id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "h", "allocation_info": {"role": "g"}, "resources": resources,
+        });
+        self.hear(json!({"type": "OFFERS", "offers": {"offers": [offer]}}))
+    }
+
+    fn offer_unreserved(&mut self) -> Vec<Value> {
+        self.offer(&json!(
+            ["cpus", "mem", "disk"].map(|name| json!({"name": name, "scalar": {"value": 1000}}))
+        ))
+    }
+}
+
+#[test]
+fn an_enforced_role_is_stored_and_rolled_back() {
+    let mut marathon = Marathon::with(&database(10, 0));
+    let enforcing = marathon.state.version().to_owned();
+    marathon.elect();
+    assert_eq!(marathon.state.apps["/g/db"].role, "g");
+    assert!(violation(marathon.put("/g/inner", &json!({"enforceRole": true}))).starts_with("/enforceRole"));
+    marathon.put("/g/inner", &json!({"apps": [app("a")]})).unwrap();
+    assert_eq!(marathon.state.apps["/g/inner/a"].role, "g");
+
+    marathon.put("/g", &json!({"enforceRole": false})).unwrap();
+    assert!(!marathon.state.is_role_enforced("/g/db"));
+    let earlier = marathon.state.group_in_version("/g", &enforcing).unwrap();
+    marathon
+        .change(|draft| draft.restore_group("/g", earlier))
+        .unwrap();
+    assert!(marathon.state.is_role_enforced("/g/db"));
+}
+
+#[test]
+fn not_even_a_rollback_changes_the_volumes_and_another_role_needs_force() {
+    let mut marathon = Marathon::with(&database(10, 0));
+    let smaller = marathon.state.version().to_owned();
+    marathon.put("/g", &json!({"apps": []})).unwrap();
+    marathon.put("/", &database(20, 0)).unwrap();
+    marathon.store();
+    let earlier = marathon.state.group_in_version("/g", &smaller).unwrap();
+    let refused = violation(marathon.change(|draft| draft.restore_group("/g", earlier)));
+    assert_eq!(
+        refused,
+        "/app(/g/db)/container/volumes: Persistent volumes can not be changed!"
+    );
+
+    let mut other = (*marathon.state.apps["/g/db"]).clone();
+    other.role = "prod".to_owned();
+    let mut change = |force| {
+        marathon
+            .state
+            .change("/", force, |draft| Ok(draft.put_app(other.clone())?))
+    };
+    assert!(violation(change(false)).contains("?force=true"));
+    change(true).unwrap();
+}
+
+#[test]
+fn a_reservation_whose_volumes_are_not_created_is_given_back_and_the_queue_says_so() {
+    let mut marathon = Marathon::subscribed(&database(10, 1));
+    let reserved = marathon.offer_unreserved()[0]["reserve"]["resources"].clone();
+    assert_eq!(marathon.offer(&reserved), Vec::<Value>::new());
+    assert_eq!(marathon.state.waiting_reason("/g/db"), None);
+
+    marathon.state.now = marathon.state.now + Duration::from_secs(20);
+    marathon.state.tick();
+    let expected = json!({"type": "UNRESERVE", "unreserve": {"resources": reserved}});
+    assert_eq!(marathon.offer(&reserved), [expected]);
+    let reason = marathon.state.waiting_reason("/g/db").unwrap();
+    assert!(reason.contains("create_volumes for the role g"), "{reason}");
+    assert_eq!(marathon.offer_unreserved()[0]["type"], "RESERVE");
+}
+
+#[test]
+fn the_instance_that_is_killed_with_scale_is_the_one_that_stays_down() {
+    for victim in [0, 1] {
+        let mut marathon = Marathon::subscribed(&database(10, 2));
+        let operations = marathon.offer_unreserved();
+        let lists = operations.iter().filter_map(|it| {
+            it["reserve"]["resources"]
+                .as_array()
+                .or(it["create"]["volumes"].as_array())
+        });
+        let reserved: Value = lists.flatten().cloned().collect();
+        let launched = marathon.offer(&reserved)[0]["launch"]["task_infos"].clone();
+        let ids = [0, 1].map(|index| launched[index]["task_id"]["value"].as_str().unwrap());
+        for id in ids {
+            marathon.hear(json!({"type": "UPDATE", "update": {"status": {"task_id": {"value": id}, "state": "TASK_KILLED"}}}));
+        }
+        let scaled = marathon.change(|draft| assert!(draft.scale_app("/g/db", |_| 1)));
+        scaled.unwrap();
+        marathon.state.suspend_instance(ids[victim]);
+        let launched = marathon.offer(&reserved)[0]["launch"]["task_infos"].clone();
+        assert_eq!(
+            launched[0]["task_id"]["value"],
+            ids[1 - victim].replace("._app.1", "._app.2")
+        );
+        assert_eq!(
+            (launched[1].is_null(), marathon.state.task_views("/g/db").count()),
+            (true, 2)
+        );
+    }
+}
