@@ -17,7 +17,7 @@ use crate::engine::state::State;
 use crate::engine::tasks::reservation::{InstanceKey, Reservation, Stage};
 use crate::engine::tasks::task::Task;
 use crate::engine::tasks::volume::VolumeId;
-use crate::mesos::{Offer, Owner, Portion, Resource, TaskState};
+use crate::mesos::{Call, Offer, Owner, Portion, Resource, TaskState};
 
 /// How long the master has to name the tasks that are not known, before a new reservation is made.
 const RECONCILIATION_TIME: Duration = Duration::from_secs(2);
@@ -180,7 +180,11 @@ impl State {
         match self.reconciled_at {
             Some(at) if self.now.since(at) >= RECONCILIATION_TIME => return true,
             Some(_) => {}
-            None => self.reconcile(),
+            // Not for the known tasks: it would report those as lost whose launches have not been sent yet.
+            None => {
+                self.reconciled_at = Some(self.now);
+                self.effects.calls.push(Call::reconcile(Vec::new()));
+            }
         }
         self.wants_offers.insert(app.id.clone());
         false
