@@ -68,6 +68,9 @@ pub(super) fn random_app(random: &mut StdRng, id: &str, role: &str) -> App {
         definition["container"] = json!({"type": "MESOS", "volumes": [volume("data", 10), volume("log", 5)]});
         definition["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
         definition["unreachableStrategy"] = json!("disabled");
+    } else if role != "*" && definition["unreachableStrategy"] == "disabled" {
+        // It would rightly wait for ever for an agent that has got a new id.
+        definition["unreachableStrategy"] = json!({});
     }
     App::read(None, Some(id), &definition).unwrap()
 }
