@@ -212,7 +212,7 @@ fn no_command_imports_another() {
 
 #[test]
 fn no_files_import_each_other_in_a_cycle() {
-    for name in [
+    let crates = [
         "crds",
         "common",
         "sidecars",
@@ -222,11 +222,12 @@ fn no_files_import_each_other_in_a_cycle() {
         "cli",
         "e2e",
         "e2e/executors",
+        "e2e/original",
         "e2e/support",
-    ] {
-        let cycles = cycles(imports(name));
-        assert!(cycles.is_empty(), "{name}: {cycles:#?}");
-    }
+    ];
+    let mut found = crates.map(|name| (name, cycles(imports(name)))).to_vec();
+    found.retain(|(_, cycles)| !cycles.is_empty());
+    assert!(found.is_empty(), "{found:#?}");
 }
 
 fn cycles(mut left: BTreeMap<Module, BTreeSet<Module>>) -> Vec<String> {
