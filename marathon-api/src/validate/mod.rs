@@ -34,6 +34,24 @@ pub fn check_app(app: &App, present: Option<&App>) -> Result<(), ValidationError
     ValidationError::unless_valid(&found)
 }
 
+impl Policy {
+    /// Gives an app its role unless it `has_role`, and checks it against all rules. A request creates it, or has it take the place of
+    /// `present`. `is_role_enforced` is the setting of its top-level group.
+    pub fn admit(
+        &self,
+        mut app: App,
+        present: Option<&App>,
+        has_role: bool,
+        is_role_enforced: bool,
+    ) -> Result<App, ValidationError> {
+        if !has_role {
+            app.role = self.role_of(&app.id, present, is_role_enforced);
+        }
+        check_app(&app, present)?;
+        self.check(&app, present, is_role_enforced).map(|()| app)
+    }
+}
+
 /// Checks a change of nothing but the number of instances.
 pub fn check_scaling(present: &App, instances: i32) -> Result<(), ValidationError> {
     ValidationError::unless_valid(instances_violation(present, instances, Some(present)).as_slice())

@@ -1,6 +1,5 @@
 //! The default and the rules that depend on a Marathon's settings and groups (`RoleSettings.scala`).
 
-use super::check_app;
 use crate::app::{ANY_ROLE, App};
 use crate::error::{ValidationError, Violation, excerpt};
 use crate::id;
@@ -27,22 +26,6 @@ impl Default for Policy {
 }
 
 impl Policy {
-    /// Gives an app its role unless it `has_role`, and checks it against all rules. A request creates it, or has it take the place of
-    /// `present`. `is_role_enforced` is the setting of its top-level group.
-    pub fn admit(
-        &self,
-        mut app: App,
-        present: Option<&App>,
-        has_role: bool,
-        is_role_enforced: bool,
-    ) -> Result<App, ValidationError> {
-        if !has_role {
-            app.role = self.role_of(&app.id, present, is_role_enforced);
-        }
-        check_app(&app, present)?;
-        self.check(&app, present, is_role_enforced).map(|()| app)
-    }
-
     /// The roles that a request can give an app, the default first. A top-level group has a role with its name, which it can enforce.
     fn roles<'a>(&'a self, app: &'a str, is_role_enforced: bool) -> Vec<&'a str> {
         let own = id::top_level_group(app).map(|group| &group[1..]);
@@ -54,14 +37,20 @@ impl Policy {
 
     /// The role of an app whose definition names none. One that it has from an earlier setting stays, so that a client which sends the
     /// same definition again restarts nothing.
-    fn role_of(&self, app: &str, present: Option<&App>, is_role_enforced: bool) -> String {
+    pub(super) fn role_of(&self, app: &str, present: Option<&App>, is_role_enforced: bool) -> String {
         let is_from_earlier_setting = |role: &&str| !self.roles(app, false).contains(role);
         let kept = present.map(|present| present.role.as_str());
         let kept = kept.filter(|role| !is_role_enforced && is_from_earlier_setting(role));
         kept.unwrap_or(self.roles(app, is_role_enforced)[0]).to_owned()
     }
 
-    fn check(&self, app: &App, present: Option<&App>, is_role_enforced: bool) -> Result<(), ValidationError> {
+    /// Applies the rules of this policy alone.
+    pub(super) fn check(
+        &self,
+        app: &App,
+        present: Option<&App>,
+        is_role_enforced: bool,
+    ) -> Result<(), ValidationError> {
         let mut found = Vec::new();
         let (role, roles) = (app.role.as_str(), self.roles(&app.id, is_role_enforced));
         let with_same_role = present.filter(|present| present.role == role);

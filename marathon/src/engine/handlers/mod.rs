@@ -1,6 +1,7 @@
 //! What the state does when something happens: a request, an offer, a status, the result of a check, or the passing of time.
 
 mod announce;
+mod candidate;
 mod checks;
 mod master;
 mod offers;

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use mesoscloud_marathon_api::app::{ANY_ROLE, App};
+use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
 
 use super::announce::Condition;
+use super::candidate::Candidate;
 use super::reserved_offers::{Reserved, reserved_in};
 use crate::engine::effects::Key;
 use crate::engine::scheduling::matcher::{Demand, Share, Supply};
@@ -16,7 +17,7 @@ use crate::engine::scheduling::spread::Spread;
 use crate::engine::scheduling::task_info::{Launch, task_info};
 use crate::engine::state::State;
 use crate::engine::tasks::health::Health;
-use crate::engine::tasks::place::{self, Place};
+use crate::engine::tasks::place;
 use crate::engine::tasks::ports;
 use crate::engine::tasks::readiness;
 use crate::engine::tasks::task::Task;
@@ -29,33 +30,6 @@ const TASKS_PER_OFFER: usize = 100;
 const LAUNCH_BUDGET_BYTES: usize = 8 << 20;
 /// For how many seconds an agent is not offered again, unless there are new tasks.
 const DECLINE_SECONDS: u32 = 120;
-
-/// An offer with what is done with it.
-pub(super) struct Candidate {
-    pub offer: Arc<Offer>,
-    pub place: Shared<Place>,
-    pub supply: Supply,
-    pub is_in_maintenance: bool,
-    pub operations: Operations,
-}
-
-impl Candidate {
-    /// A task of an app on this offer's agent.
-    pub fn task(&self, app: &App, id: String) -> Task {
-        Task {
-            id,
-            app: app.id.clone(),
-            version: app.version.clone(),
-            slave: self.offer.agent_id.value.clone(),
-            host: self.offer.hostname.clone(),
-            attributes: self.place.clone(),
-            role: Some(self.offer.role())
-                .filter(|role| *role != ANY_ROLE)
-                .map(str::to_owned),
-            ..Task::default()
-        }
-    }
-}
 
 /// An app that needs tasks.
 struct Seeker<'a> {

@@ -9,7 +9,7 @@ use mesoscloud_marathon_api::definition::Absence;
 use rand::RngExt as _;
 
 use super::announce::Condition;
-use super::offers::Candidate;
+use super::candidate::Candidate;
 use super::residents::AFTERMATH;
 use crate::engine::scheduling::matcher::Demand;
 use crate::engine::scheduling::queue::{Reason, Reasons};
