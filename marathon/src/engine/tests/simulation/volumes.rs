@@ -28,6 +28,7 @@ fn data_last_until_their_app_is_deleted_or_their_task_wiped() {
 
 fn instances_return_to_their_data(world: &mut World) {
     world.create_apps();
+    world.carry_out();
     world.suffer(300, |_| {});
     // That leaves a spare instance, whose data are not those in use.
     for instances in [3, 2] {

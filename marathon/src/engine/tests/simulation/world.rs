@@ -96,7 +96,7 @@ impl World {
     }
 
     /// Stores what Marathon has decided, and then sends its calls.
-    fn carry_out(&mut self) {
+    pub(super) fn carry_out(&mut self) {
         self.watch_kills(State::settle);
         let effects = self.marathon.take_effects();
         if self.random.random_bool(self.risk) {
