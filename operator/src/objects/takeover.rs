@@ -52,7 +52,7 @@ fn command(marathon: Container, step: Step) -> Container {
     let step: &[&str] = match step {
         Step::Prepare => &["prepare"],
         Step::Commit => &["commit"],
-        Step::Preview => &["revert", "--dry_run"],
+        Step::Preview | Step::Confirm => &["revert", "--dry_run"],
         Step::Revert {
             discards_changes: false,
         } => &["revert"],

@@ -33,6 +33,8 @@ pub enum Step {
     Commit,
     /// Our Marathon serves, while it is found out what the way back would undo.
     Preview,
+    /// No Marathon runs, while it is verified that no change has been added to the approved ones.
+    Confirm,
     /// No Marathon runs, while the fence is removed.
     Revert {
         /// Whether the user has approved that changes of apps are undone.
@@ -43,7 +45,7 @@ pub enum Step {
 impl Step {
     /// Whether the Marathons are stopped for it.
     pub fn stops_marathon(self) -> bool {
-        matches!(self, Self::Commit | Self::Revert { .. })
+        matches!(self, Self::Commit | Self::Confirm | Self::Revert { .. })
     }
 }
 

@@ -130,7 +130,7 @@ fn it_ends_though_the_operator_is_interrupted_at_any_write() {
 fn it_ends_though_any_command_fails() {
     let mut cases = Vec::new();
     for start in beginnings() {
-        for command in 0..3 {
+        for command in 0..4 {
             for mishap in [
                 Mishap::Refuses,
                 Mishap::KilledBefore,

@@ -88,7 +88,7 @@ fn command(args: &str, mark: Option<Phase>, refuses: bool) -> (Option<Phase>, Re
     if args.contains("revert") {
         match (is_committed, refuses) {
             (true, true) => blocked,
-            (true, false) if args.contains("--dry_run") => ends(mark, Outcome::Ready),
+            (true, false) if !args.contains("--discard_changes") => ends(mark, Outcome::Unconfirmed),
             _ => ends(None, Outcome::Reverted),
         }
     } else if is_committed {

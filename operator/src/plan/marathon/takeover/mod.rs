@@ -72,7 +72,7 @@ pub fn phase(object: &MesosCloud, cloud: &ValidatedCloud) -> Option<TakeoverPhas
         .is_some_and(|status| status.takeover.is_some());
     match cloud.takeover.record().map(|record| record.step) {
         Some(Step::Prepare | Step::Commit) => Some(TakeoverPhase::TakingOver),
-        Some(Step::Preview | Step::Revert { .. }) => Some(TakeoverPhase::Reverting),
+        Some(Step::Preview | Step::Confirm | Step::Revert { .. }) => Some(TakeoverPhase::Reverting),
         None => (was_known && cloud.spec.marathon.is_own()).then_some(TakeoverPhase::Completed),
     }
 }
@@ -92,7 +92,9 @@ fn finding(cloud: &ValidatedCloud, record: &Record) -> Finding {
         Step::Preview => {
             "MesosCloud's Marathon serves until the way back to the original is checked and approved"
         }
-        Step::Revert { .. } => "MesosCloud's Marathon is stopped, and the original gets its apps back",
+        Step::Confirm | Step::Revert { .. } => {
+            "MesosCloud's Marathon is stopped, and the original gets its apps back"
+        }
     };
     let Some(setback) = &record.setback else {
         return Finding::under_way(Component::Marathon, what.to_owned());

@@ -4,7 +4,8 @@
 //! |---|---|---|---|
 //! | `Prepare` | `Commit` | `Prepare` | `Prepare` |
 //! | `Commit` | our Marathon | `Prepare`, with the original | `Commit` |
-//! | `Preview` | `Revert`, if it is approved | `Preview` | `Preview` |
+//! | `Preview` | if it is approved, `Revert`; `Confirm` first if changes are undone | `Preview` | `Preview` |
+//! | `Confirm` | `Revert`, if it is still approved | `Preview`, with our Marathon | `Confirm` |
 //! | `Revert` | the original | `Preview`, with our Marathon | `Revert` |
 //!
 //! After an error in `Commit` or `Revert`, it is not known whose data counts. So these two are completed even if the spec has changed back.
@@ -95,14 +96,18 @@ pub fn next(seen: &Seen) -> Next {
         (Step::Prepare, Outcome::Prepared | Outcome::TakenOver) => begin(Step::Commit),
         (Step::Commit, Outcome::TakenOver) => switch(Implementation::MesosCloud),
         (Step::Revert { .. }, Outcome::Reverted) => switch(Implementation::Mesosphere),
-        (Step::Preview, Outcome::Ready | Outcome::Unconfirmed | Outcome::Reverted) => {
+        (Step::Preview | Step::Confirm, Outcome::Ready | Outcome::Unconfirmed | Outcome::Reverted) => {
             // The tasks that restart are left out, because they change by themselves.
             let hash = content_hash(&(seen.generation, &result.changes, result.omitted.changes));
             let code = Some(format!("{hash:.8}"));
             if seen.approval == code {
                 let discards_changes = result.outcome == Outcome::Unconfirmed;
-                return begin(Step::Revert { discards_changes });
+                return begin(match record.step {
+                    Step::Preview if discards_changes => Step::Confirm,
+                    _ => Step::Revert { discards_changes },
+                });
             }
+            let outages = outages.saturating_add(record.step.stops_marathon().into());
             let needs_person = true;
             repeat(
                 first,
@@ -129,7 +134,9 @@ impl Seen {
         let waited = self.now.duration_since(record.since).as_secs().unsigned_abs();
         let code = record.setback.as_ref().and_then(|setback| setback.code.as_ref());
         let is_approved = code.is_some() && code == self.approval.as_ref();
-        self.record.as_ref() == Some(record) && (waited >= record.pause.into() || is_approved)
+        // The other commands wait by themselves.
+        let can_begin = record.step != Step::Confirm || self.is_stopped;
+        self.record.as_ref() == Some(record) && can_begin && (waited >= record.pause.into() || is_approved)
     }
 
     fn attempt(&self, step: Step, pause: u32, outages: u32, setback: Option<Setback>) -> Record {
@@ -145,6 +152,13 @@ impl Seen {
 
 /// A report as it stands in a condition.
 fn one_line(report: &Report) -> String {
+    let mut report = report.clone();
+    // The rest says what to type next, which the operator does itself.
+    if matches!(report.outcome, Outcome::Changed | Outcome::Unconfirmed) {
+        report
+            .message
+            .truncate(report.message.find(';').unwrap_or(usize::MAX));
+    }
     report.to_string().replacen("\n  ", ": ", 1).replace("\n  ", "; ")
 }
 
@@ -234,7 +248,7 @@ mod tests {
 
     #[test]
     fn an_approval_holds_only_for_the_changes_and_the_spec_that_it_was_given_for() {
-        let preview = |ids: &[&str]| {
+        let preview = |step, ids: &[&str]| {
             let kind = ChangeKind::Scaled;
             let changes = ids.iter().map(|id| Change {
                 id: (*id).to_owned(),
@@ -244,15 +258,22 @@ mod tests {
                 changes: changes.collect(),
                 ..Report::new(Unconfirmed, "")
             };
-            ended(Step::Preview, report)
+            ended(step, report)
         };
-        let approval = record(&preview(&["/a"])).setback.unwrap().code;
-        for (ids, generation, expected) in [
-            (&["/a"][..], 2, "Revert { discards_changes: true } in 0"),
-            (&["/a", "/b"], 2, "Preview in 20"),
-            (&["/a"], 4, "Preview in 20"),
+        let approval = record(&preview(Step::Preview, &["/a"])).setback.unwrap().code;
+        for (step, ids, generation, expected) in [
+            (Step::Preview, &["/a"][..], 2, "Confirm in 0"),
+            (Step::Preview, &["/a", "/b"], 2, "Preview in 20"),
+            (Step::Preview, &["/a"], 4, "Preview in 20"),
+            (
+                Step::Confirm,
+                &["/a"],
+                2,
+                "Revert { discards_changes: true } in 0",
+            ),
+            (Step::Confirm, &["/a", "/b"], 2, "Preview in 40"),
         ] {
-            let mut seen = preview(ids);
+            let mut seen = preview(step, ids);
             (seen.approval, seen.generation) = (approval.clone(), Some(generation));
             assert_eq!(summary(&seen), expected, "{ids:?} {generation}");
         }
