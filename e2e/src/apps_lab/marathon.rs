@@ -30,8 +30,8 @@ pub struct Marathon {
 
 #[derive(Default)]
 struct Apps {
-    /// Each app with its tasks, and its first version.
-    apps: BTreeMap<String, (Value, Value)>,
+    /// The versions of each app. The last one has the present tasks.
+    apps: BTreeMap<String, Vec<Value>>,
     streams: Vec<mpsc::UnboundedSender<String>>,
     is_away: bool,
     listings: usize,
@@ -65,13 +65,17 @@ impl Marathon {
     pub fn put(&self, app: Value) {
         let id = app["id"].as_str().unwrap().to_owned();
         let mut marathon = self.state.lock().unwrap();
-        let first = marathon
-            .apps
-            .get(&id)
-            .map_or(&app["version"], |(_, first)| first)
-            .clone();
-        marathon.apps.insert(id.clone(), (app, first));
+        let versions = marathon.apps.entry(id.clone()).or_default();
+        versions.retain(|known| known["version"] != app["version"]);
+        versions.push(app);
         drop(marathon);
+        self.announce(&id);
+    }
+
+    /// Deletes an app and creates it again, before anybody has read it.
+    pub fn recreate(&self, app: Value) {
+        let id = app["id"].as_str().unwrap().to_owned();
+        self.state.lock().unwrap().apps.insert(id.clone(), vec![app]);
         self.announce(&id);
     }
 
@@ -117,17 +121,23 @@ async fn respond(State(marathon): State<Arc<Mutex<Apps>>>, uri: Uri) -> Response
         }
         "/v2/apps" => {
             marathon.listings += 1;
-            Some(json!({"apps": marathon.apps.values().map(|(app, _)| app).collect::<Vec<_>>()}))
+            Some(json!({"apps": marathon.apps.values().map(|versions| versions.last()).collect::<Vec<_>>()}))
         }
         path => {
             let id = path.trim_start_matches("/v2/apps");
-            match id.strip_suffix("/versions") {
-                Some(id) => marathon
-                    .apps
-                    .get(id)
-                    .map(|(app, first)| json!({"versions": [app["version"], first]})),
-                None => marathon.apps.get(id).map(|(app, _)| json!({"app": app})),
-            }
+            let (id, version) = id
+                .split_once("/versions")
+                .map_or((id, None), |(id, rest)| (id, Some(rest)));
+            marathon.apps.get(id).and_then(|versions| match version {
+                None => Some(json!({"app": versions.last()})),
+                Some("") => {
+                    Some(json!({"versions": versions.iter().map(|app| &app["version"]).collect::<Vec<_>>()}))
+                }
+                Some(version) => versions
+                    .iter()
+                    .find(|app| app["version"] == version[1..])
+                    .cloned(),
+            })
         }
     };
     found.map(Json).ok_or(StatusCode::NOT_FOUND).into_response()

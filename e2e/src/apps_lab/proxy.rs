@@ -20,7 +20,7 @@ use tokio::process::{Child, Command};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::Client;
+use super::client::Client;
 
 /// It serves until it is dropped.
 pub struct Proxy {

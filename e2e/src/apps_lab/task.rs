@@ -10,7 +10,8 @@ use tokio::task::JoinSet;
 pub struct Task {
     /// Its id, and the body of its responses.
     pub name: String,
-    port: u16,
+    /// Where it listens.
+    pub port: u16,
     _serving: JoinSet<()>,
 }
 

@@ -1,8 +1,9 @@
 //! The apps proxy serves the tasks that Marathon reports, and loses no request while they change.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use mesoscloud_common::app::routes::AppRoutes;
 use mesoscloud_common::reach::Cluster;
 use mesoscloud_e2e::apps_lab::{Client, Marathon, Proxy, Task, app};
 use mesoscloud_sidecars::haproxy::AppsSettings;
@@ -29,17 +30,20 @@ async fn no_get_fails_while_tasks_die_and_haproxy_reloads() {
     let marathon = Marathon::start(&[app("/web", port, "HTTP", &healthy(&tasks))]).await;
     let proxy = Proxy::start(settings(), &marathon.address).await;
     let (is_over, mut clients) = (Arc::new(AtomicBool::new(false)), JoinSet::new());
+    let mut counts = Vec::new();
     for (port, keeps_alive) in [
         (port, true),
         (port, false),
         (proxy.http_port, true),
         (proxy.http_port, false),
     ] {
-        let is_over = is_over.clone();
+        let (is_over, count) = (is_over.clone(), Arc::<AtomicUsize>::default());
+        counts.push(count.clone());
         clients.spawn(async move {
             let (mut client, mut results) = (Client::new(port), Vec::new());
             while !is_over.load(Ordering::Relaxed) {
                 results.push(client.get("web.example", "/").await);
+                count.fetch_add(1, Ordering::Relaxed);
                 if !keeps_alive {
                     client = Client::new(port);
                 }
@@ -61,6 +65,12 @@ async fn no_get_fails_while_tasks_die_and_haproxy_reloads() {
             tasks.push(Task::start(&format!("t{round}-{}", tasks.len())).await);
         }
         marathon.put(app("/web", port, "HTTP", &healthy(&tasks)));
+        // A request that waits for a task during a reload only has the tasks that its worker knows, so the next round must not end those.
+        for count in &counts {
+            let before = count.load(Ordering::Relaxed);
+            let has_response = async || count.load(Ordering::Relaxed) > before;
+            proxy.wait_until("the client no longer waits", has_response).await;
+        }
         if round % 4 == 0 {
             let other = format!("/other{round}");
             marathon.put(app(&other, free_port(), "TCP", &[]));
@@ -97,7 +107,7 @@ async fn tasks_change_without_a_reload_and_stay_while_their_health_is_unknown() 
     assert_eq!(marathon.listings(), listings, "only that app was read");
     let is_deleted = async || {
         proxy
-            .command("show servers state web:0:tcp")
+            .command(&format!("show servers state web:{port}:tcp"))
             .await
             .unwrap()
             .matches(" 127.0.0.1:")
@@ -131,8 +141,9 @@ async fn tasks_change_without_a_reload_and_stay_while_their_health_is_unknown() 
     );
     let metrics = http::get(proxy.admin_port, "/metrics").await.unwrap().body;
     assert!(
-        metrics.contains("haproxy_backend_sessions_total{proxy=\"web:0:tcp\"}")
-            && !metrics.contains("haproxy_server_")
+        metrics.contains(&format!(
+            "haproxy_backend_sessions_total{{proxy=\"web:{port}:tcp\"}}"
+        )) && !metrics.contains("haproxy_server_")
     );
 }
 
@@ -192,15 +203,62 @@ async fn hosts_and_ports_lead_to_the_oldest_app_that_claims_them() {
             .filter(|name| !host.contains('/') || *name != "old");
         assert_eq!(found, expected, "{host} {path}");
     }
-    marathon.delete("/shop/old");
+    marathon.recreate(labelled(&old, "5", port, json!({})));
     proxy.wait_until_served_by(port, "new").await;
+    marathon.delete("/shop/new");
+    proxy.wait_until_served_by(port, "old").await;
+}
+
+/// A rolling restart does that: Marathon kills the former tasks at the moment at which the new ones are healthy.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_waits_if_all_tasks_die_before_the_proxy_knows_their_successors() {
+    let (port, mut tasks) = (free_port(), vec![Task::start("a").await, Task::start("b").await]);
+    let marathon = Marathon::start(&[app("/web", port, "HTTP", &healthy(&tasks))]).await;
+    let proxy = Proxy::start(settings(), &marathon.address).await;
+    // First with the servers of the configuration, then with those that the agent has added.
+    for names in [["c", "d"], ["e", "f"]] {
+        tasks.clear();
+        let request = tokio::spawn(async move { Client::new(port).get("web", "/").await });
+        let is_waiting = async || {
+            let metrics = http::get(proxy.admin_port, "/metrics").await.unwrap().body;
+            request.is_finished()
+                || metrics.contains(&format!(
+                    "haproxy_backend_active_servers{{proxy=\"web:{port}:http\"}} 0"
+                ))
+        };
+        proxy.wait_until("both tasks were tried", is_waiting).await;
+        tasks = vec![Task::start(names[0]).await, Task::start(names[1]).await];
+        marathon.put(app("/web", port, "HTTP", &healthy(&tasks)));
+        let response = request.await.unwrap().unwrap();
+        assert!(names.contains(&response.as_str()), "{response}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_port_leads_to_the_same_listener_of_a_former_task_when_the_ports_are_reordered() {
+    let (first, second) = (Task::start("first").await, Task::start("second").await);
+    let [one, two, new] = [(); 3].map(|()| free_port());
+    let task = json!({"id": "t", "host": "localhost", "ports": [first.port, second.port], "state": "TASK_RUNNING", "version": "1"});
+    let web = |version: &str, ports: &[u16]| json!({"id": "/web", "version": version, "versionInfo": {"lastConfigChangeAt": version}, "ports": ports, "tasks": [task]});
+    let marathon = Marathon::start(&[web("1", &[one, two])]).await;
+    let proxy = Proxy::start(settings(), &marathon.address).await;
+    for (version, ports) in [("2", &[two, one][..]), ("3", &[new, two, one]), ("4", &[two])] {
+        marathon.put(web(version, ports));
+        let is_laid_out = |routes: &AppRoutes| routes.ports.values().eq(ports);
+        let (during, _) = tokio::join!(proxy.responders(two), proxy.routes("/web", is_laid_out));
+        assert_eq!([during, proxy.responders(two).await], ["second"; 2], "{version}");
+        if ports.contains(&one) {
+            assert_eq!(proxy.responders(one).await, "first", "{version}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_task_of_an_external_cluster_has_to_be_in_an_allowed_network() {
     let task = Task::start("a").await;
     let reach = Some(("10.1.0.0/16".parse().unwrap(), Cluster::default()));
-    let apps = [app("/web", free_port(), "TCP", &[task.shown(Some(true))])];
+    let port = free_port();
+    let apps = [app("/web", port, "TCP", &[task.shown(Some(true))])];
     let marathon = Marathon::start(&apps).await;
     let proxy = Proxy::start(AppsSettings { reach, ..settings() }, &marathon.address).await;
     let routes = proxy.routes("/web", |_| true).await;
@@ -210,7 +268,7 @@ async fn a_task_of_an_external_cluster_has_to_be_in_an_allowed_network() {
     );
     assert!(
         !proxy
-            .command("show servers state web:0:tcp")
+            .command(&format!("show servers state web:{port}:tcp"))
             .await
             .unwrap()
             .contains(" 127.0.0.1:")

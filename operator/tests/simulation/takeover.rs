@@ -10,7 +10,6 @@ use mesoscloud_marathon_api::takeover::Phase;
 
 use crate::cluster::jobs::Mishap;
 use crate::operator::{Interruption, Pass, Simulation, WATCHED_KINDS};
-use crate::schedule::Event;
 use crate::{MAX_ROUNDS, SETTLED};
 
 /// A settled cloud after a takeover.
@@ -151,13 +150,10 @@ fn it_ends_though_any_command_fails() {
 fn it_ends_though_the_spec_changes_back_or_the_watches_lag_or_the_sets_are_deleted_at_any_moment() {
     let lag = |simulation: &mut Simulation| {
         let watch_delays = [3; WATCHED_KINDS];
-        simulation.step(&Event::Pass(
-            Pass {
-                watch_delays,
-                clock_ahead: 0,
-            },
-            None,
-        ));
+        simulation.pass(Pass {
+            watch_delays,
+            clock_ahead: 0,
+        });
     };
     let delete = |simulation: &mut Simulation| simulation.cluster.delete_sets();
     let disturbances: [fn(&mut Simulation); 3] = [Simulation::change_implementation, lag, delete];

@@ -47,6 +47,8 @@ pub struct Worker {
 pub struct ServerState {
     /// Whether it gets requests.
     pub up: bool,
+    /// Whether no command has disabled it.
+    pub enabled: bool,
     /// Whether it has been checked since the process started.
     pub checked: bool,
     /// Whether its last check was refused, or got a response that was not a leader's.
@@ -83,8 +85,8 @@ impl States {
     }
 
     /// Parses the answer to `show servers state` (version 1, HAProxy management guide 9.3). Columns from 0: 1
-    /// backend, 3 server, 4 address, 5 operational state (2 is running), 10 check status (0 and 1 are none
-    /// yet), 18 port.
+    /// backend, 3 server, 4 address, 5 operational state (2 is running), 6 administrative state (0 is enabled),
+    /// 10 check status (0 and 1 are none yet), 18 port.
     fn parse(answer: &str) -> Self {
         let rows = answer.lines().filter(|line| !line.starts_with('#'));
         let states = rows.filter_map(|row| {
@@ -92,6 +94,7 @@ impl States {
             let check: u32 = columns.get(10)?.parse().ok()?;
             let state = ServerState {
                 up: *columns.get(5)? == "2",
+                enabled: *columns.get(6)? == "0",
                 checked: check > 1,
                 rejected: REJECTED_CHECKS.contains(&check),
                 address: format!("{}:{}", columns[4], columns.get(18)?),
@@ -266,6 +269,7 @@ mod tests {
         assert_eq!(
             states.of("mesos", "master-0"),
             Some(&ServerState {
+                enabled: true,
                 up: false,
                 checked: false,
                 rejected: false,

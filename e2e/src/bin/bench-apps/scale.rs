@@ -73,7 +73,13 @@ async fn measure_with(apps: usize) -> Result<Measured> {
             .map(|task| task.shown(Some(true)))
             .collect::<Vec<_>>()
     };
-    let marathon = Marathon::start(&(1..apps).map(idle_app).collect::<Vec<_>>()).await;
+    let idle = Task::start("idle").await;
+    let marathon = Marathon::start(
+        &(1..apps)
+            .map(|number| idle_app(number, idle.port))
+            .collect::<Vec<_>>(),
+    )
+    .await;
     marathon.put(app("/web", port, "HTTP", &shown(&tasks)));
     let mut proxy = Command::new(std::env::current_exe()?);
     let mut proxy = proxy
@@ -115,12 +121,12 @@ async fn measure_with(apps: usize) -> Result<Measured> {
     })
 }
 
-/// An app that gets no requests, so its tasks need not exist.
-fn idle_app(number: usize) -> Value {
+/// An app that gets no requests, so all its tasks can be one server.
+fn idle_app(number: usize, port: u16) -> Value {
     let task = |index| {
         json!({
             "id": format!("group_app-{number}.instance-0c46ba08-d5b0-4c28-8a1e-0a6bd3d1b6c{index}._app.1"),
-            "host": format!("127.0.{index}.1"), "ports": [40_000 + number],
+            "host": "127.0.0.1", "ports": [port],
             "state": "TASK_RUNNING", "healthCheckResults": [{"alive": true}],
         })
     };

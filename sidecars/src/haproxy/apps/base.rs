@@ -26,8 +26,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// - Every list of tasks is late, so a refused connection is retried at another task. So is a request that changes nothing, if its task
 ///   closes the connection without a response. HAProxy does not repeat one that it fails to write to a reused connection, so none is reused.
 /// - While an app has no task, its connections go to a server that refuses them, and are retried every second: that is how they wait.
-///   HAProxy does not pause while a backend has several servers, so requests fail if all of those die before Marathon reports it.
-/// - A worker that a reload has replaced no longer learns of new tasks. It passes the last request of each of its clients on to its
+///   HAProxy does not pause while a backend has several servers that are up, so each is marked down when it refuses a connection.
+/// - A worker that a reload has replaced cannot be told of new tasks. It passes the last request of each of its clients on to its
 ///   successor, at the same port; closing their idle connections instead would fail the requests that are just being sent.
 /// - Metrics leave out the servers, of which there can be ten thousand with sixty series each.
 pub fn config(state: ProxyState, apps: AppsSettings) -> ProxyConfig {
@@ -42,6 +42,7 @@ global
     log stdout format raw local0 info
     stats socket {RUN_DIR}/admin.sock mode 600 level admin expose-fd listeners
     hard-stop-after 24h
+    max-spread-checks 100s
     maxconn {MOST_CONNECTIONS}
 
 defaults clients

@@ -5,4 +5,4 @@ mod base;
 mod routing;
 
 pub use self::base::{DRAIN, config};
-pub use self::routing::{Backend, Mode, NOBODY, OWN_PORTS, Routing, Servers, base_of};
+pub use self::routing::{Backend, Mode, NOBODY, OWN_PORTS, Routing, SERVER_OPTIONS, Servers, base_of};

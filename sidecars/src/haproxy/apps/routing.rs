@@ -20,6 +20,9 @@ const PORTS_MAP: &str = "ports.map";
 const MARKS: (&str, &str) = ("# The operator's part begins.\n", "# The operator's part ends.\n");
 /// The backup server of each backend, which refuses all connections.
 pub const NOBODY: &str = "nobody";
+/// The options of each task's server. A task that refuses a connection is left out until it accepts one again, so clients do not use up their
+/// retries on tasks whose end Marathon has yet to report. That needs a check, which otherwise is as rare as possible.
+pub const SERVER_OPTIONS: &str = "check inter 24h fastinter 500ms downinter 500ms rise 1 fall 1 observe layer4 error-limit 1 on-error mark-down";
 /// The ports that no app can have: that of [`NOBODY`], of HAProxy's statistics, of the agent, and the HTTP port.
 pub const OWN_PORTS: [u16; 5] = [1, 9101, 9102, 9103, 9104];
 /// Each thread needs memory for each server.
@@ -43,13 +46,13 @@ impl Display for Mode {
     }
 }
 
-/// One port of an app, in one mode. Its name is like `shop_web:0:http`.
+/// One port of an app, in one mode. Its name is like `shop_web:10000:http`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Backend {
     /// The app's id, which contains no `_` or `:`.
     pub app: String,
-    /// The index of the port.
-    pub index: usize,
+    /// What the port is called, in letters and digits: usually its service port.
+    pub port: String,
     /// The mode.
     pub mode: Mode,
 }
@@ -58,10 +61,10 @@ impl Backend {
     /// The backend with this name, if it is that of an app.
     pub fn parse(name: &str) -> Option<Self> {
         let (app, rest) = name.split_once(':')?;
-        let (index, mode) = rest.split_once(':')?;
+        let (port, mode) = rest.split_once(':')?;
         Some(Self {
             app: format!("/{}", app.replace('_', "/")),
-            index: index.parse().ok()?,
+            port: port.to_owned(),
             mode: if mode == "http" { Mode::Http } else { Mode::Tcp },
         })
     }
@@ -70,7 +73,7 @@ impl Backend {
 impl Display for Backend {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let app = self.app.trim_start_matches('/').replace('/', "_");
-        write!(f, "{app}:{}:{}", self.index, self.mode)
+        write!(f, "{app}:{}:{}", self.port, self.mode)
     }
 }
 
@@ -129,7 +132,7 @@ impl Routing {
                 backend.mode
             );
             for (name, address) in servers(backend) {
-                let _ = writeln!(text, "    server {name} {address}");
+                let _ = writeln!(text, "    server {name} {address} {SERVER_OPTIONS}");
                 count += 1;
             }
         }

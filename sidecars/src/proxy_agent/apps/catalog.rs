@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-use mesoscloud_common::app::ports::Declared;
+use mesoscloud_common::app::ports::{Declared, PortFields};
 use mesoscloud_common::cloud::hash::content_hash;
 use mesoscloud_common::http::Error;
 use mesoscloud_common::reach::admit;
@@ -12,10 +12,14 @@ use tokio::net::TcpSocket;
 use super::claims::{Claims, MOST_PORTS, is_app_id, quoted};
 use super::layout::{Claimant, Layout};
 use super::marathon::Marathon;
+use super::ports::ids;
 use super::resolver::Resolver;
 use super::servers::Task;
-use super::shown::{ShownApp, Verdict};
+use super::shown::{FormerPorts, ShownApp, Verdict};
 use crate::haproxy::AppsSettings;
+
+/// Most earlier definitions of an app whose ports are read. Tasks of still older ones are taken to have the present ports.
+const MOST_FORMER_VERSIONS: usize = 8;
 
 /// What has been read from Marathon.
 #[derive(Debug)]
@@ -38,8 +42,10 @@ pub struct Tasks {
 #[derive(Default)]
 pub struct Catalog {
     apps: BTreeMap<String, Claimant>,
-    /// The apps whose first version was requested.
-    dated: BTreeSet<String>,
+    /// The apps whose first version was requested, and their version at that time.
+    dated: BTreeMap<String, String>,
+    /// By app.
+    former_ports: BTreeMap<String, FormerPorts>,
     /// The apps that have to be polled, because a readiness check is under way.
     pub unready: BTreeSet<String>,
     resolver: Resolver,
@@ -54,7 +60,9 @@ impl Catalog {
             apps.extend(app.ok().filter(|app| is_app_id(&app.id)));
         }
         self.apps.retain(|id, _| ids.contains(id));
-        self.dated.retain(|id| ids.contains(id));
+        self.dated.retain(|id, _| ids.contains(id));
+        self.former_ports.retain(|id, _| ids.contains(id));
+        self.add_former_ports(&mut apps, marathon).await;
         self.unready.clear();
         let hosts = hosts(&apps);
         self.resolver.retain(&hosts);
@@ -80,6 +88,7 @@ impl Catalog {
                 None => {}
             }
         }
+        self.add_former_ports(&mut apps, marathon).await;
         self.resolver.resolve(&hosts(&apps)).await;
         let (have_claims_changed, tasks) = self.note(&apps, settings);
         let mut layout = None;
@@ -89,6 +98,29 @@ impl Catalog {
         Ok(Update { layout, tasks })
     }
 
+    /// Gives these apps the ports of their tasks' earlier definitions, each of which is requested once.
+    async fn add_former_ports(&mut self, apps: &mut [ShownApp], marathon: &Marathon) {
+        for app in apps {
+            let mut known = self.former_ports.remove(&app.id).unwrap_or_default();
+            for version in app.former_versions().into_iter().rev().take(MOST_FORMER_VERSIONS) {
+                let ports = match known.remove(&version) {
+                    Some(ports) => ports,
+                    None => match marathon.ports_of(&app.id, &version).await {
+                        Ok(fields) => ports(fields.as_ref().unwrap_or(&app.fields)),
+                        Err(error) => {
+                            tracing::warn!(app = app.id, version, %error, "an earlier definition cannot be read");
+                            continue;
+                        }
+                    },
+                };
+                app.former_ports.insert(version, ports);
+            }
+            if !app.former_ports.is_empty() {
+                self.former_ports.insert(app.id.clone(), app.former_ports.clone());
+            }
+        }
+    }
+
     /// Records the claims of these apps. Returns whether any have changed, and the tasks.
     fn note(&mut self, apps: &[ShownApp], settings: &AppsSettings) -> (bool, BTreeMap<String, Tasks>) {
         let (mut have_changed, mut tasks) = (false, BTreeMap::new());
@@ -96,10 +128,20 @@ impl Catalog {
             let claims = Claims::of(app, &settings.domain);
             let known = self.apps.entry(app.id.clone()).or_insert_with(|| Claimant {
                 since: app.version.clone(),
+                version: String::new(),
                 claims: Claims::default(),
             });
             have_changed |= known.claims != claims;
-            known.claims = claims;
+            (known.claims, known.version) = (claims, app.version.clone());
+            // It may have been deleted and created again since the last read.
+            if self
+                .dated
+                .get(&app.id)
+                .is_some_and(|version| *version != app.version)
+            {
+                self.dated.remove(&app.id);
+                have_changed = true;
+            }
             if app.awaits_readiness() {
                 self.unready.insert(app.id.clone());
             } else {
@@ -114,22 +156,34 @@ impl Catalog {
     async fn layout(&mut self, marathon: &Marathon) -> Result<Layout, Error> {
         loop {
             let layout = Layout::of(&self.apps, can_listen);
-            let undated: Vec<_> = layout.rivals.difference(&self.dated).cloned().collect();
+            let undated: Vec<_> = layout
+                .rivals
+                .iter()
+                .filter(|id| !self.dated.contains_key(*id))
+                .cloned()
+                .collect();
             if undated.is_empty() {
                 return Ok(layout);
             }
             for id in undated {
                 let first = marathon.first_version(&id).await?;
-                if let Some((app, first)) = self.apps.get_mut(&id).zip(first) {
-                    app.since = first.min(app.since.clone());
+                let Some(app) = self.apps.get_mut(&id) else {
+                    continue;
+                };
+                match first {
+                    Some(first) if first == app.version => app.since = first,
+                    // Marathon forgets old versions, which makes no app younger.
+                    Some(first) => app.since = first.min(app.since.clone()),
+                    None => {}
                 }
-                self.dated.insert(id);
+                self.dated.insert(id, app.version.clone());
             }
         }
     }
 
     fn tasks(&self, app: &ShownApp, settings: &AppsSettings) -> Tasks {
-        let (ports, mut tasks) = (ports(app), Tasks::default());
+        let (ports, mut tasks) = (ports(&app.fields), Tasks::default());
+        let ids = ids(&ports);
         for task in &app.tasks {
             let verdict = app.verdict(task);
             if verdict == Verdict::Unfit {
@@ -142,8 +196,9 @@ impl Catalog {
                     |why| tasks.refusal = Some(format!("the host {} of a task {why}", quoted(host)));
                 address.map_err(refusal).ok()
             };
-            let addresses: Vec<_> = task.endpoints(&ports).into_iter().map(address).collect();
-            if addresses.iter().any(Option::is_some) {
+            let addresses = app.endpoints(task, &ports).into_iter().map(address);
+            let addresses: BTreeMap<_, _> = ids.iter().cloned().zip(addresses).collect();
+            if addresses.values().any(Option::is_some) {
                 let key = content_hash(&task.id);
                 tasks.all.push(Task {
                     key,
@@ -156,16 +211,16 @@ impl Catalog {
     }
 }
 
-fn ports(app: &ShownApp) -> Vec<Declared> {
-    app.fields.declared().take(MOST_PORTS).collect()
+fn ports(fields: &PortFields) -> Vec<Declared> {
+    fields.declared().take(MOST_PORTS).collect()
 }
 
 /// The hosts of all tasks of these apps.
 fn hosts(apps: &[ShownApp]) -> BTreeSet<&str> {
     let mut hosts = BTreeSet::new();
     for app in apps {
-        let ports = ports(app);
-        let endpoints = app.tasks.iter().flat_map(|task| task.endpoints(&ports));
+        let ports = ports(&app.fields);
+        let endpoints = app.tasks.iter().flat_map(|task| app.endpoints(task, &ports));
         hosts.extend(endpoints.flatten().map(|(host, _)| host));
     }
     hosts

@@ -2,6 +2,7 @@
 
 use mesoscloud_common::app::ports::Declared;
 
+use super::ports::ids;
 use super::shown::ShownApp;
 use crate::haproxy::apps::Mode;
 
@@ -29,6 +30,8 @@ pub struct Claims {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PortClaim {
     pub index: usize,
+    /// What it is called in the names of backends.
+    pub id: String,
     pub service_port: Option<u16>,
     /// The mode of the service port.
     pub mode: Mode,
@@ -62,12 +65,12 @@ impl Claims {
             let message = format!("only the first {MOST_PORTS} ports of an app are served");
             claims.refusals.push(message);
         }
-        for (index, port) in ports.iter().enumerate().take(MOST_PORTS) {
+        for ((index, port), id) in ports.iter().enumerate().zip(ids(&ports)).take(MOST_PORTS) {
             let enabled = app.fields.balancer_label(index, "ENABLED").map(str::to_lowercase);
             let is_enabled = enabled.is_none_or(|text| ["true", "t", "yes", "y"].contains(&text.as_str()));
             claims.has_disabled_port |= !is_enabled;
             if is_enabled && port.protocols().contains(&"TCP") {
-                claims.add_port(app, index, port);
+                claims.add_port(app, index, id, port);
             }
         }
         if let Some(first) = claims.ports.first_mut() {
@@ -83,7 +86,7 @@ impl Claims {
         claims
     }
 
-    fn add_port(&mut self, app: &ShownApp, index: usize, port: &Declared) {
+    fn add_port(&mut self, app: &ShownApp, index: usize, id: String, port: &Declared) {
         let label = |setting| {
             let value = app.fields.balancer_label(index, setting).map(str::trim);
             value.filter(|value| !value.is_empty())
@@ -136,6 +139,7 @@ impl Claims {
         let routes = hosts.flat_map(|host| paths.iter().map(move |path| format!("{host}{path}")));
         self.ports.push(PortClaim {
             index,
+            id,
             service_port,
             mode,
             hosts: routes.take(MOST_HOSTS).collect(),

@@ -173,7 +173,8 @@ impl<'a> Driver<'a> {
         let worker = self.settings.sockets.worker().await?;
         if self.running.as_ref().is_none_or(|(pid, _)| *pid != worker.pid) {
             let servers = self.settings.sockets.servers().await?.into_servers();
-            let running = Running::new(servers.map(|((backend, name), state)| (backend, name, state.up)));
+            let running =
+                Running::new(servers.map(|((backend, name), state)| (backend, name, state.enabled)));
             self.changed.extend(running.apps().cloned());
             self.running = Some((worker.pid, running));
             self.apply_tasks().await?;

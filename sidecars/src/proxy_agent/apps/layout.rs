@@ -20,6 +20,8 @@ const MOST_REPORTED: usize = 5;
 pub struct Claimant {
     /// The oldest known version of the app. Marathon does not record when an app was created.
     pub since: String,
+    /// Its present version.
+    pub version: String,
     pub claims: Claims,
 }
 
@@ -67,7 +69,7 @@ impl Layout {
         };
         let mut owner_is = |owner: Backend, what: String, routes: &mut AppRoutes| {
             routes.refusals.push(if owner.app == id {
-                format!("{what} already leads to the app's port {}", owner.index)
+                format!("{what} already leads to the app's port {}", owner.port)
             } else {
                 self.rivals.extend([id.to_owned(), owner.app.clone()]);
                 format!("{what} belongs to the app {}, which is older", owner.app)
@@ -76,7 +78,7 @@ impl Layout {
         for port in &claims.ports {
             let backend = |mode| Backend {
                 app: id.to_owned(),
-                index: port.index,
+                port: port.id.clone(),
                 mode,
             };
             match port.service_port {
@@ -131,6 +133,7 @@ mod tests {
         let app = |(age, ports): (usize, &Vec<(u16, String)>)| {
             let ports = ports.iter().enumerate().map(|(index, (port, host))| PortClaim {
                 index,
+                id: index.to_string(),
                 service_port: Some(*port),
                 mode: Mode::Tcp,
                 hosts: vec![host.clone()],
@@ -140,7 +143,15 @@ mod tests {
                 ..Claims::default()
             };
             let since = format!("{age:05}");
-            (id(age), Claimant { since, claims })
+            let version = since.clone();
+            (
+                id(age),
+                Claimant {
+                    since,
+                    version,
+                    claims,
+                },
+            )
         };
         all.iter().enumerate().map(app).collect()
     }
@@ -219,7 +230,7 @@ mod tests {
             prop_assert!(routes.ports.len() == all[all.len() - 1].len() || !routes.refusals.is_empty());
             for (index, port) in routes.ports {
                 let backend = after.routing.ports.remove(&port).unwrap();
-                prop_assert_eq!((&backend.app, backend.index), (&new, index));
+                prop_assert_eq!((&backend.app, backend.port), (&new, index.to_string()));
             }
             after.routing.hosts.retain(|_, backend| backend.app != new);
             prop_assert_eq!((after.routing, after.routes), (before.routing, before.routes));

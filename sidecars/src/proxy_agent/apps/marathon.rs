@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mesoscloud_common::app::ports::PortFields;
 use mesoscloud_common::http::Error;
 use mesoscloud_common::login::Access;
 use reqwest::header::ACCEPT;
@@ -88,6 +89,16 @@ impl Marathon {
             .unwrap_or_default();
         let Versions { versions } = serde_json::from_slice(&text).unwrap_or_default();
         Ok(versions.into_iter().min())
+    }
+
+    /// The ports of an earlier version of an app, if Marathon has kept it.
+    pub async fn ports_of(&self, id: &str, version: &str) -> Result<Option<PortFields>, Error> {
+        let is_time = version.len() <= 40 && version.starts_with(|c: char| c.is_ascii_digit());
+        if !is_time || !version.chars().all(|c| c.is_ascii_digit() || "-:.TZ".contains(c)) {
+            return Ok(None);
+        }
+        let text = self.get(&format!("/v2/apps{id}/versions/{version}")).await?;
+        Ok(text.and_then(|text| serde_json::from_slice(&text).ok()))
     }
 
     /// The body of a successful response, or `None` for 404.

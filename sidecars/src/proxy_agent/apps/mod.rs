@@ -1,6 +1,7 @@
 //! The agent of the apps proxy: it follows Marathon, and keeps HAProxy's servers equal to the tasks that serve.
 //!
-//! - `shown` reads an app as Marathon returns it, and `claims` what the app asks of the proxy.
+//! - `shown` reads an app as Marathon returns it, `ports` finds its ports in earlier definitions, and `claims` reads what the app asks of
+//!   the proxy.
 //! - `layout` decides which app gets which port and host, and `servers` which tasks get requests. Both are pure.
 //! - `events` and `marathon` are the client, and `resolver` finds the addresses of the tasks' hosts.
 //! - `catalog` uses these to know the apps, and `follower` keeps it connected to the leading Marathon.
@@ -13,6 +14,7 @@ mod events;
 mod follower;
 mod layout;
 mod marathon;
+mod ports;
 mod resolver;
 mod servers;
 mod shown;

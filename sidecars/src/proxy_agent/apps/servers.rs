@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
 
 use super::shown::Verdict;
-use crate::haproxy::apps::{Backend, NOBODY, Servers};
+use crate::haproxy::apps::{Backend, NOBODY, SERVER_OPTIONS, Servers};
 
 /// A task that may get requests.
 #[derive(Clone, Debug)]
@@ -12,8 +12,8 @@ pub struct Task {
     /// A hash of its id, with which the names of its servers end. Another task can get the same address.
     pub key: String,
     pub verdict: Verdict,
-    /// Where each port of its app is reached.
-    pub addresses: Vec<Option<SocketAddrV4>>,
+    /// Where each port of its app is reached, by the port's id.
+    pub addresses: BTreeMap<String, Option<SocketAddrV4>>,
 }
 
 /// The tasks of an app that get requests. A task about which Marathon knows too little gets them if it has got them so far.
@@ -32,7 +32,7 @@ pub fn serving(mut tasks: Vec<Task>, has_served: impl Fn(&str) -> bool) -> Vec<T
 /// The servers of a backend whose app has these tasks that serve.
 pub fn servers(backend: &Backend, tasks: &[Task]) -> Servers {
     let server = |task: &Task| {
-        let address = (*task.addresses.get(backend.index)?)?;
+        let address = (*task.addresses.get(&backend.port)?)?;
         Some((format!("{address}-{}", task.key), address))
     };
     tasks.iter().filter_map(server).collect()
@@ -48,10 +48,10 @@ pub struct Running {
 }
 
 impl Running {
-    /// From each server's backend and name, and whether it is up.
+    /// From each server's backend and name, and whether it is enabled.
     pub fn new(servers: impl Iterator<Item = (String, String, bool)>) -> Self {
         let mut running = Self::default();
-        for (name, server, is_up) in servers {
+        for (name, server, is_enabled) in servers {
             let Some(backend) = Backend::parse(&name) else {
                 continue;
             };
@@ -60,7 +60,7 @@ impl Running {
             if server == NOBODY {
                 continue;
             }
-            if is_up {
+            if is_enabled {
                 enabled.insert(server);
             } else {
                 running.retired.insert(format!("{name}/{server}"));
@@ -85,11 +85,19 @@ impl Running {
     pub fn replace(&mut self, app: &str, tasks: &[Task]) -> Vec<String> {
         let mut commands = Vec::new();
         for (backend, enabled) in self.enabled.get_mut(app).into_iter().flatten() {
+            // The port has another id now. Its clients keep these servers until the reload.
+            if tasks
+                .iter()
+                .any(|task| !task.addresses.contains_key(&backend.port))
+            {
+                continue;
+            }
             let wanted = servers(backend, tasks);
             for (name, address) in wanted.iter().filter(|(name, _)| !enabled.contains(*name)) {
                 let server = format!("{backend}/{name}");
                 if !self.retired.remove(&server) {
-                    commands.push(format!("add server {server} {address}"));
+                    commands.push(format!("add server {server} {address} {SERVER_OPTIONS}"));
+                    commands.push(format!("enable health {server}"));
                 }
                 commands.push(format!("enable server {server}"));
             }
@@ -124,7 +132,7 @@ mod tests {
         Task {
             key: key.to_owned(),
             verdict,
-            addresses: vec![Some("10.0.0.7:31000".parse().unwrap())],
+            addresses: [("0".to_owned(), "10.0.0.7:31000".parse().ok())].into(),
         }
     }
 
@@ -160,12 +168,13 @@ mod tests {
             let commands = running
                 .replace("/shop/web", &[task(key, Verdict::Fit)])
                 .join("; ");
-            commands.replace("server shop_web:0:tcp/10.0.0.7:31000-", "")
+            let commands = commands.replace(SERVER_OPTIONS, "…").replace("server ", "");
+            commands.replace("shop_web:0:tcp/10.0.0.7:31000-", "")
         };
         assert_eq!(replace(&mut running, "a"), "");
         assert_eq!(
             replace(&mut running, "b"),
-            "add b 10.0.0.7:31000; enable b; disable a"
+            "add b 10.0.0.7:31000 …; enable health b; enable b; disable a"
         );
         running.note_deletions("Server still has connections attached to it, cannot remove it.\n\n");
         assert_eq!(replace(&mut running, "a"), "enable a; disable b");
@@ -173,7 +182,7 @@ mod tests {
         assert_eq!(running.deletions(), [""; 0]);
         assert_eq!(
             replace(&mut running, "b"),
-            "add b 10.0.0.7:31000; enable b; disable a"
+            "add b 10.0.0.7:31000 …; enable health b; enable b; disable a"
         );
     }
 }

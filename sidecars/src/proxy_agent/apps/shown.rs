@@ -1,10 +1,16 @@
 //! An app as Marathon returns it, in the form of any version since 1.1.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use mesoscloud_common::app::lenient::or_default;
 use mesoscloud_common::app::ports::{Declared, PortFields};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
+
+use super::ports::former_indexes;
+
+pub type FormerPorts = BTreeMap<String, Vec<Declared>>;
 
 /// What the proxy needs to know of an app.
 #[derive(Debug, Default, Deserialize)]
@@ -26,6 +32,9 @@ pub struct ShownApp {
     pub tasks: Vec<ShownTask>,
     #[serde(skip)]
     pub fields: PortFields,
+    /// The ports of its earlier definitions that tasks still have, by version, as far as they are known.
+    #[serde(skip)]
+    pub former_ports: FormerPorts,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -127,7 +136,7 @@ impl ShownApp {
         {
             return Verdict::Unfit;
         }
-        let is_current = task.version >= self.version_info.last_config_change_at;
+        let is_current = self.is_current(task);
         // An earlier definition may have had fewer checks.
         let checks = self
             .health_checks
@@ -143,6 +152,26 @@ impl ShownApp {
         }
     }
 
+    fn is_current(&self, task: &ShownTask) -> bool {
+        task.version >= self.version_info.last_config_change_at
+    }
+
+    /// The versions of the tasks that have an earlier definition.
+    pub fn former_versions(&self) -> BTreeSet<String> {
+        let former = self.tasks.iter().filter(|task| !self.is_current(task));
+        former.map(|task| task.version.clone()).collect()
+    }
+
+    /// The host and the port at which a task has each of these ports, which are the app's present ones.
+    pub fn endpoints<'a>(&self, task: &'a ShownTask, ports: &[Declared]) -> Vec<Option<(&'a str, u16)>> {
+        let Some(former) = self.former_ports.get(&task.version) else {
+            return task.endpoints(ports);
+        };
+        let endpoints = task.endpoints(former);
+        let indexes = former_indexes(ports, former).into_iter();
+        indexes.map(|index| endpoints[index?]).collect()
+    }
+
     fn checks_readiness(&self) -> bool {
         !self.readiness_checks.is_empty() && !self.deployments.is_empty()
     }
@@ -155,8 +184,8 @@ impl ShownApp {
 }
 
 impl ShownTask {
-    /// The host and the port at which each of these ports of its app is reached. A port of the node is preferred to the task's own address.
-    pub fn endpoints(&self, ports: &[Declared]) -> Vec<Option<(&str, u16)>> {
+    /// The host and the port at which each of these ports of its definition is reached. A port of the node is preferred to the task's own address.
+    fn endpoints(&self, ports: &[Declared]) -> Vec<Option<(&str, u16)>> {
         let mut host_ports = self.ports.iter();
         let mut own = self
             .ip_addresses

@@ -30,7 +30,8 @@ pub fn advance(object: &MesosCloud, cloud: &mut ValidatedCloud, world: &World) {
         return;
     };
     let wanted = cloud.spec.marathon.implementation.clone();
-    if record.is_none() && present == wanted {
+    let is_record_lost = set.is_none() && phase != Some(TakeoverPhase::Completed);
+    if record.is_none() && !is_record_lost && present == wanted {
         return;
     }
     let job = record.as_ref().map(|record| record.job(&cloud.id.name));
@@ -38,6 +39,7 @@ pub fn advance(object: &MesosCloud, cloud: &mut ValidatedCloud, world: &World) {
     let seen = Seen {
         result: job.and_then(|job| takeover::result(&world.objects, &job)),
         record,
+        is_record_lost,
         present: present.clone(),
         wanted,
         is_stopped: is_scaled_down && world.objects.pods_of(Component::Marathon).next().is_none(),

@@ -26,6 +26,8 @@ const STOPPED_PAUSE_SECONDS: u32 = 2;
 pub struct Seen {
     /// The record of the live StatefulSet.
     pub record: Option<Record>,
+    /// Whether the StatefulSet was deleted during the change.
+    pub is_record_lost: bool,
     /// How the Job of its attempt has ended.
     pub result: Option<Report>,
     /// The Marathon of the live pod template.
@@ -52,10 +54,13 @@ pub enum Next {
 }
 
 pub fn next(seen: &Seen) -> Next {
-    let first = match seen.present {
-        Implementation::Mesosphere => Step::Prepare,
-        Implementation::MesosCloud => Step::Preview,
+    let (first, stopped) = match seen.present {
+        Implementation::Mesosphere => (Step::Prepare, Step::Commit),
+        Implementation::MesosCloud => (Step::Preview, Step::Confirm),
     };
+    if seen.is_record_lost {
+        return Next::Continue(seen.attempt(stopped, 0, 0, None));
+    }
     let is_stopping = seen
         .record
         .as_ref()
@@ -96,7 +101,11 @@ pub fn next(seen: &Seen) -> Next {
         (Step::Prepare, Outcome::Prepared | Outcome::TakenOver) => begin(Step::Commit),
         (Step::Commit, Outcome::TakenOver) => switch(Implementation::MesosCloud),
         (Step::Revert { .. }, Outcome::Reverted) => switch(Implementation::Mesosphere),
-        (Step::Preview | Step::Confirm, Outcome::Ready | Outcome::Unconfirmed | Outcome::Reverted) => {
+        // The original's data counts already, so nothing is left to approve.
+        (Step::Preview | Step::Confirm, Outcome::Reverted) => begin(Step::Revert {
+            discards_changes: false,
+        }),
+        (Step::Preview | Step::Confirm, Outcome::Ready | Outcome::Unconfirmed) => {
             // The tasks that restart are left out, because they change by themselves.
             let hash = content_hash(&(seen.generation, &result.changes, result.omitted.changes));
             let code = Some(format!("{hash:.8}"));
@@ -185,6 +194,7 @@ mod tests {
         };
         let mut seen = Seen {
             record: None,
+            is_record_lost: false,
             result: Some(result),
             present,
             wanted,
