@@ -19,3 +19,4 @@ mod slaves;
 mod takeover;
 mod two_clouds;
 mod versions;
+mod volumes;

@@ -1,0 +1,61 @@
+//! Proves that the file of a Docker app in its persistent volume survives the task and the slave's pod, and that the app gets its secret. Only
+//! a cluster has a slave in a container whose tasks run on the node's Docker, and a Secret that the kubelet mounts.
+
+use k8s_openapi::api::core::v1::Secret;
+use kube::ResourceExt as _;
+use kube::api::PostParams;
+use mesoscloud_e2e::cloud::{fixed_node_ports, small_spec};
+use mesoscloud_e2e::http::get;
+use mesoscloud_e2e::marathon::{Marathon, Task, web_app};
+use mesoscloud_e2e::marathon_app::kill_task;
+use mesoscloud_e2e::{Cloud, Result, test};
+use serde_json::json;
+
+use crate::pod_engine::only_slave;
+
+#[test]
+fn a_containers_file_outlives_its_task_and_its_slaves_pod() -> Result {
+    test("volumes", async |fixture| {
+        let cloud = Cloud::new(&fixture.cluster, &fixture.create_namespace().await?, "data");
+        let secret = json!({"metadata": {"name": "apps"}, "stringData": {"db_password": "sesame"}});
+        let secrets = fixture.cluster.api::<Secret>(&cloud.namespace);
+        secrets
+            .create(&PostParams::default(), &serde_json::from_value(secret)?)
+            .await?;
+        let settings = json!({
+            "marathon": {"appSecrets": "apps", "env": [{"name": "MARATHON_MESOS_ROLE", "value": "apps"}]},
+            "proxies": {"service": fixed_node_ports()},
+        });
+        cloud.create(&small_spec(settings)).await?;
+        cloud.wait_until_settled().await?;
+
+        let mut app = web_app("/db");
+        app["cmd"] =
+            json!("echo $PASSWORD >>/db/index.html && touch /db/health && exec httpd -f -p 8080 -h /db");
+        app["env"] = json!({"PASSWORD": {"secret": "password"}});
+        app["secrets"] = json!({"password": {"source": "/db/password"}});
+        app["container"]["volumes"] = json!([
+            {"containerPath": "data", "mode": "RW", "persistent": {"size": 10}},
+            {"containerPath": "/db", "hostPath": "data", "mode": "RW"},
+        ]);
+        let marathon = Marathon::at_node_port(&fixture.cluster).await?;
+        marathon.post(&app).await?;
+        let first = marathon.wait_for_healthy_task("/db", None).await?;
+        assert_eq!(file(&first).await?, "sesame\n");
+
+        kill_task(&first.id).await?;
+        let second = marathon.wait_for_healthy_task("/db", Some(&first.id)).await?;
+        assert_eq!(file(&second).await?, "sesame\n".repeat(2));
+
+        cloud
+            .delete_pod(&only_slave(&cloud).await?.name_any(), false)
+            .await?;
+        let third = marathon.wait_for_healthy_task("/db", Some(&second.id)).await?;
+        assert_eq!(file(&third).await?, "sesame\n".repeat(3));
+        Ok(())
+    })
+}
+
+async fn file(task: &Task) -> Result<String> {
+    Ok(get(&task.address(), "/").await?.expect(&[200])?.text())
+}
