@@ -102,6 +102,9 @@ fn read(views: &Views<'_>, path: &str) -> Option<Value> {
         "/v2/pods" if !views.settings.is_old => json!([]),
         _ => {
             let id = path.strip_prefix("/v2/apps")?;
+            if let Some(id) = id.strip_suffix("/tasks") {
+                return Some(json!({"tasks": views.app(id)?["tasks"]}));
+            }
             let Some((id, version)) = id.split_once("/versions") else {
                 return Some(json!({"app": views.app(id)?}));
             };

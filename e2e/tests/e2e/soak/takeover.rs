@@ -4,12 +4,15 @@
 
 use std::time::Instant;
 
+use k8s_openapi::api::core::v1::Service;
 use mesoscloud_crds::status::TakeoverPhase;
 use mesoscloud_e2e::cloud::{fixed_node_ports, small_spec};
 use mesoscloud_e2e::marathon::{Marathon, Task};
 use mesoscloud_e2e::pod::PodIdentities;
 use mesoscloud_e2e::requests::Requests;
+use mesoscloud_e2e::wait::wait_for_object;
 use mesoscloud_e2e::{CONTEXT, Cloud, Context as _, Result, command, node, test};
+use mesoscloud_support::seconds;
 use serde_json::{Value, json};
 
 use crate::assert_contains_all;
@@ -40,6 +43,8 @@ fn one_line_takes_the_apps_over_and_an_approval_gives_them_back() -> Result {
         refused["executor"] = json!("/bin/executor");
         refused["instances"] = json!(0);
         marathon.post(&refused).await?;
+        let services = fixture.cluster.api::<Service>(&cloud.namespace);
+        wait_for_object(services, "old-apps", "exists", seconds(30), |found| found.map(drop)).await?;
         let of_apps = Requests::start_at(fixture, (&cloud.namespace, "old-apps"), "/", 20).await?;
         let of_api =
             Requests::start_at(fixture, (&cloud.namespace, "old-marathon-proxy"), "/v2/apps", 20).await?;
