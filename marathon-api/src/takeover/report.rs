@@ -47,6 +47,8 @@ impl Outcome {
 pub enum ChangeKind {
     /// It has a persistent volume that the original does not know, and would destroy.
     NewVolume,
+    /// A persistent volume that the original knows has been destroyed.
+    DestroyedVolume,
     /// The original does not know it.
     Created,
     /// The original would run it again.
@@ -70,6 +72,9 @@ impl fmt::Display for Change {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self.kind {
             ChangeKind::NewVolume => "has a new persistent volume, which the original will destroy",
+            ChangeKind::DestroyedVolume => {
+                "has lost a persistent volume, for which the original will wait until its task is wiped"
+            }
             ChangeKind::Created => "was created, and will be gone",
             ChangeKind::Deleted => "was deleted, and will be back",
             ChangeKind::Changed => "was changed, and will have its earlier definition",

@@ -1,5 +1,7 @@
 //! The rules for secrets and their uses (`SecretValidation.scala`).
 
+use std::path::Path;
+
 use super::report::Report;
 use crate::app::App;
 use crate::definition::ContainerKind;
@@ -31,6 +33,12 @@ pub(super) fn check(app: &App, report: &mut Report<'_>) {
             secret,
         );
     }
+    let mut paths: Vec<_> = app
+        .volumes()
+        .iter()
+        .map(|volume| Path::new(&volume.container_path))
+        .collect();
+    paths.sort_unstable();
     for (index, volume) in app.volumes().iter().enumerate() {
         if let Some(secret) = &volume.secret {
             let (place, path) = (format!("/container/volumes({index})"), &volume.container_path);
@@ -41,7 +49,7 @@ pub(super) fn check(app: &App, report: &mut Report<'_>) {
                 secret,
             );
             report.add(
-                file_problem(app, path),
+                file_problem(app, path).or_else(|| overlap(&paths, Path::new(path))),
                 format_args!("{place}/containerPath"),
                 path,
             );
@@ -87,4 +95,14 @@ fn file_problem(app: &App, path: &str) -> Option<&'static str> {
     } else {
         None
     }
+}
+
+/// The same if the file would be in another of these sorted paths of volumes, where it outlives the task, or in the way of one.
+fn overlap(paths: &[&Path], file: &Path) -> Option<&'static str> {
+    let mut directories = file.ancestors().skip(1);
+    let is_inside = directories.any(|directory| paths.binary_search(&directory).is_ok());
+    // The first path that is not before the file's is its own.
+    let next = paths.get(paths.partition_point(|other| *other < file) + 1);
+    (is_inside || next.is_some_and(|next| next.starts_with(file)))
+        .then_some("must not be in another volume, or contain one")
 }

@@ -161,7 +161,15 @@ fn secrets_that_could_not_reach_a_task_are_rejected() {
     let mut of_entrypoint = file("/etc/password");
     (of_entrypoint["cmd"], of_entrypoint["container"]["docker"]) = (Value::Null, json!({"image": "i"}));
     let pulled = json!({"container": {"docker": {"image": "i", "pullConfig": {"secret": "s"}}}, "secrets": {"s": {"source": "a"}}});
+    let beside = |path: &str, other: Value| {
+        let mut app = file(path);
+        app["container"]["volumes"].as_array_mut().unwrap().push(other);
+        app
+    };
+    let overlaps = "/container/volumes(0)/containerPath: must not be in another volume";
     assert_rejected(&json!([
+        [beside("data/s", json!({"containerPath": "data/", "hostPath": "/srv", "mode": "RW"})), overlaps],
+        [beside("a", json!({"containerPath": "a/b", "hostPath": "/srv", "mode": "RW"})), overlaps],
         [{"env": {"A": {"secret": "s"}}}, "/env/A/secret: references an undefined secret"],
         [with_volumes(&json!([{"containerPath": "a", "secret": "x"}])), "/container/volumes(0)/secret: references an undefined"],
         [source(""), "/secrets/s/source: error.minLength"],

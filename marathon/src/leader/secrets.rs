@@ -34,7 +34,8 @@ pub async fn run(leader: Arc<Leader>) {
     }
 }
 
-fn read_all(directory: Option<&Path>, sources: BTreeSet<String>) -> Secrets {
+/// Reads the secrets with these sources, or finds out why one cannot be read.
+pub fn read_all(directory: Option<&Path>, sources: BTreeSet<String>) -> Secrets {
     let read = |source: String| {
         let secret = Secret { source };
         let value = directory.map_or_else(

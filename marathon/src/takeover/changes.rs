@@ -8,7 +8,7 @@ use mesoscloud_marathon_api::takeover::{Change, ChangeKind};
 use super::instances::Instance;
 use super::nodes::Nodes;
 use crate::engine::apps::tree::{Group, Tree};
-use crate::engine::tasks::reservation::InstanceKey;
+use crate::engine::tasks::reservation::{InstanceKey, Reservation};
 use crate::engine::{Rules, State};
 use crate::storage::zookeeper::OWN_DIRECTORY;
 
@@ -77,8 +77,8 @@ fn differences<'a, T>(
     others.chain(created.map(|id| (id, ChangeKind::Created)))
 }
 
-/// The apps with volumes that the original does not know.
-pub fn new_volumes(known: &[Instance], present: &State) -> Vec<Change> {
+/// The apps with volumes that the original does not know, and those whose known volumes are gone.
+pub fn volumes(known: &[Instance], present: &State) -> Vec<Change> {
     let known = known.iter().filter(|instance| instance.reservation.is_some());
     let known: BTreeSet<InstanceKey> = known
         .filter_map(|instance| InstanceKey::of(&instance.task.id))
@@ -87,9 +87,13 @@ pub fn new_volumes(known: &[Instance], present: &State) -> Vec<Change> {
         .reservations
         .values()
         .filter(|it| it.is_usable() && it.has_data() && !known.contains(&it.key));
-    let apps: BTreeSet<String> = new.map(|it| it.key.app.clone()).collect();
-    let kind = ChangeKind::NewVolume;
-    apps.into_iter().map(|id| Change { id, kind }).collect()
+    let is_gone = |key: &&InstanceKey| !present.reservations.get(key).is_some_and(Reservation::is_usable);
+    let new: BTreeSet<_> = new.map(|it| &it.key.app).collect();
+    let destroyed: BTreeSet<_> = known.iter().filter(is_gone).map(|key| &key.app).collect();
+    let change = |kind| move |id: &String| Change { id: id.clone(), kind };
+    let new = new.into_iter().map(change(ChangeKind::NewVolume));
+    new.chain(destroyed.into_iter().map(change(ChangeKind::DestroyedVolume)))
+        .collect()
 }
 
 /// The ids of the tasks that the original does not know as running.

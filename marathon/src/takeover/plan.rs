@@ -289,7 +289,7 @@ fn consequences(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Report, 
         return Err(Obstacle::lasting(reason).into());
     }
     let known = read_instances(&import, nodes, now)?;
-    let mut changes = changes::new_volumes(&known, &present);
+    let mut changes = changes::volumes(&known, &present);
     changes.extend(changes::since(&import.tree, &present, &unreadable));
     let restarts = changes::unknown_tasks(&known, &present);
     let cost = format!(

@@ -44,7 +44,10 @@ fn one_line_takes_the_apps_over_and_an_approval_gives_them_back() -> Result {
         refused["instances"] = json!(0);
         marathon.post(&refused).await?;
         let services = fixture.cluster.api::<Service>(&cloud.namespace);
-        wait_for_object(services, "old-apps", "exists", seconds(30), |found| found.map(drop)).await?;
+        wait_for_object(services, "old-apps", "exists", seconds(30), |found| {
+            found.map(drop)
+        })
+        .await?;
         let of_apps = Requests::start_at(fixture, (&cloud.namespace, "old-apps"), "/", 20).await?;
         let of_api =
             Requests::start_at(fixture, (&cloud.namespace, "old-marathon-proxy"), "/v2/apps", 20).await?;

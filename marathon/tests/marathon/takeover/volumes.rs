@@ -65,12 +65,21 @@ async fn files_outlast_the_takeover(version: &str) {
     }
 
     own.start_app(&app("new")).await;
+    send(&own, "DELETE", "/v2/apps/stopped/tasks?wipe=true", json!({})).await;
     let report = expect(&site, "revert --dry-run", Outcome::Unconfirmed).await;
-    let new = report
-        .changes
-        .iter()
-        .filter(|change| change.kind == ChangeKind::NewVolume);
-    assert_eq!(new.map(|change| change.id.as_str()).collect::<Vec<_>>(), ["/new"]);
+    for (kind, expected) in [
+        (ChangeKind::NewVolume, "/new"),
+        (ChangeKind::DestroyedVolume, "/stopped"),
+    ] {
+        let changes = report.changes.iter().filter(|change| change.kind == kind);
+        // The wiped instance may already have a successor with a new volume.
+        let is_successor = |id: &&str| kind == ChangeKind::NewVolume && *id == "/stopped";
+        let apps: Vec<_> = changes
+            .map(|change| change.id.as_str())
+            .filter(|id| !is_successor(id))
+            .collect();
+        assert_eq!(apps, [expected], "{report}");
+    }
 }
 
 #[tokio::test]
