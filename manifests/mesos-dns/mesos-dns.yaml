@@ -40,7 +40,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: mesos-dns
-          image: mesosphere/mesos-dns:v0.6.0
+          image: mesosphere/mesos-dns:v0.6.0 # too old for Mesos 1.11
           command: [/usr/bin/mesos-dns, -logtostderr, -config=/etc/mesos-dns/config.json]
           readinessProbe:
             tcpSocket: {port: 8053}
