@@ -5,7 +5,7 @@ metadata:
   name: mesos-dns
   namespace: mesoscloud
 data:
-  # The cluster's DNS resolves all other names, so `externalon` is off.
+  # The cluster's DNS resolves all other names, so `externalon` is off. By default, it would wait five minutes for a master whose pod is gone.
   config.json: |
     {
       "zk": "zk://cloud-zk-proxy:2181/mesos/my_mesos",
@@ -13,6 +13,7 @@ data:
       "port": 8053,
       "refreshSeconds": 5,
       "ttl": 5,
+      "stateTimeoutSeconds": 10,
       "IPSources": ["host"],
       "externalon": false,
       "httpon": false
