@@ -29,6 +29,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 ///   HAProxy does not pause while a backend has several servers that are up, so each is marked down when it refuses a connection.
 /// - A worker that a reload has replaced cannot be told of new tasks. It passes the last request of each of its clients on to its
 ///   successor, at the same port; closing their idle connections instead would fail the requests that are just being sent.
+/// - HAProxy reserves a file descriptor for each server's check, although few run at once. It has to start even if it cannot get so many.
 /// - Metrics leave out the servers, of which there can be ten thousand with sixty series each.
 pub fn config(state: ProxyState, apps: AppsSettings) -> ProxyConfig {
     let connect_timeout = connect_timeout(state.foreign.is_some())
@@ -43,6 +44,7 @@ global
     stats socket {RUN_DIR}/admin.sock mode 600 level admin expose-fd listeners
     hard-stop-after 24h
     max-spread-checks 100s
+    no strict-limits
     maxconn {MOST_CONNECTIONS}
 
 defaults clients
