@@ -62,7 +62,7 @@ use self::execute::{execute, may_delete};
 use self::leader::leading_marathon;
 use self::plan::{Decision, Observed, Outcome, Refusal, note_orphans, plan};
 use self::record::{Record, Records};
-use self::report::Reporter;
+use self::report::{Reporter, waiting};
 use self::rivals::rivals;
 use self::sources::Sources;
 use crate::external::Estates;
@@ -241,11 +241,11 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
         .follow(&ctx.client, namespace, &declared, &on_change);
     // Also while the cloud is paused, because the setting of a MarathonApp is lost when it is deleted.
     note_orphans(&mut record, &declared);
-    ctx.save(cloud, &record, &declared).await?;
+    ctx.save(cloud, &record, &waiting(&declared, None)).await?;
     if is_paused(cloud) {
         let message = "the MesosCloud is paused, and so are its apps";
         ctx.reporter
-            .report_waiting(&declared, reason::PAUSED, &message)
+            .report_waiting(&waiting(&declared, None), reason::PAUSED, &message)
             .await?;
         return Ok(at_rest());
     }
@@ -275,7 +275,7 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
     let Some(marathon) = leading_marathon(&ctx.client, &ctx.http, &ctx.estates, cloud).await? else {
         let message = "no Marathon leads yet";
         ctx.reporter
-            .report_waiting(&declared, reason::NO_MARATHON, &message)
+            .report_waiting(&waiting(&declared, None), reason::NO_MARATHON, &message)
             .await?;
         return Ok(at_rest());
     };
@@ -292,7 +292,7 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
     let found = ctx.apps.fitting(&object);
     if let Err(error) = &running {
         ctx.reporter
-            .report_waiting(&found.objects, reason::NO_MARATHON, error)
+            .report_waiting(&waiting(&found.objects, None), reason::NO_MARATHON, error)
             .await?;
     }
     state
@@ -309,26 +309,26 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
         refusals: state.refusals.clone(),
     };
     let plan = plan(&observed);
-    let accepted = cloud
-        .status
-        .as_ref()
-        .and_then(|status| status.framework_id.as_ref());
+    let held = waiting(&observed.declared, Some(&plan));
+    let accepted = cloud.status.as_ref().and_then(|it| it.framework_id.as_ref());
+    let sends_apps = held.iter().any(|app| plan.sends(app));
     // The next pass begins when the cloud's status accepts the new framework.
-    if accepted.is_some() && plan.sends_apps() && marathon.framework().await?.as_ref() != accepted {
+    if accepted.is_some() && sends_apps && marathon.framework().await?.as_ref() != accepted {
         let message = "Marathon may have lost its state, so the app could run twice: the MesosCloud's conditions say what to do";
         ctx.reporter
-            .report_waiting(&observed.declared, reason::STATE_LOST, &message)
+            .report_waiting(&held, reason::STATE_LOST, &message)
             .await?;
         return Ok(Action::requeue(POLL_INTERVAL));
     }
-    ctx.save(cloud, &plan.record, &observed.declared).await?;
+    ctx.save(cloud, &plan.record, &held).await?;
     if !plan.deletions.is_empty() && !may_delete(&ctx.client, cloud).await? {
         return Ok(at_rest());
     }
     let mut record = plan.record.clone();
     let refusals = &mut state.refusals;
     let executed = execute(&marathon, &observed, &plan, &mut record, refusals, &ctx.reporter).await;
-    ctx.save(cloud, &record, &observed.declared).await?;
+    ctx.save(cloud, &record, &waiting(&observed.declared, None))
+        .await?;
     if !executed? {
         return Ok(Action::requeue(Duration::ZERO));
     }
@@ -373,12 +373,12 @@ impl Context {
         &self,
         cloud: &MesosCloud,
         record: &Record,
-        declared: &[Arc<MarathonApp>],
+        waiting: &[Arc<MarathonApp>],
     ) -> Result<(), Error> {
         let written = self.records.write(&self.client, cloud, record).await;
         if let Err(error) = &written {
             self.reporter
-                .report_waiting(declared, reason::NOT_RECORDED, error)
+                .report_waiting(waiting, reason::NOT_RECORDED, error)
                 .await?;
         }
         written
@@ -391,8 +391,8 @@ impl Context {
         let message = format!("there is no MesosCloud {} in this namespace yet", cloud.name);
         let apps = self.apps.fitting(cloud).objects;
         self.metrics.observe_apps(cloud, apps.iter());
-        let waiting = Outcome::Waiting(reason::NO_CLOUD, message);
-        if let Err(error) = self.reporter.report_all(&apps, waiting).await {
+        let reported = self.reporter.report_waiting(&apps, reason::NO_CLOUD, &message);
+        if let Err(error) = reported.await {
             tracing::warn!(%cloud, %error, "the status of a MarathonApp cannot be written");
         }
     }

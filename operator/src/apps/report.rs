@@ -9,7 +9,7 @@ use kube::{Api, Client, Resource as _, ResourceExt as _};
 use mesoscloud_crds::MarathonApp;
 use serde_json::{Value, json};
 
-use super::plan::Outcome;
+use super::plan::{Outcome, Plan};
 use super::record::FIELD_MANAGER;
 use super::running::RunningApp;
 use super::status::{ADDRESS_READY, Address, is_as_declared, status, status_event, without_address};
@@ -102,16 +102,21 @@ impl Reporter {
         result
     }
 
-    /// Reports what all apps wait for that are not applied yet. The others keep running, and their status is not changed.
+    /// Reports what these apps wait for.
     pub async fn report_waiting(
         &self,
         apps: &[Arc<MarathonApp>],
         reason: &'static str,
         message: &impl ToString,
     ) -> kube::Result<()> {
-        let waiting = apps.iter().filter(|app| !is_as_declared(app));
-        let waiting: Vec<_> = waiting.cloned().collect();
-        self.report_all(&waiting, Outcome::Waiting(reason, message.to_string()))
+        self.report_all(apps, Outcome::Waiting(reason, message.to_string()))
             .await
     }
+}
+
+/// The apps that wait if a reconciliation cannot continue. The others keep running, and their status is not changed. Only a plan reveals
+/// that Marathon has lost or changed an app whose status is still `Ready`.
+pub fn waiting(apps: &[Arc<MarathonApp>], plan: Option<&Plan>) -> Vec<Arc<MarathonApp>> {
+    let waits = |app: &&Arc<MarathonApp>| !is_as_declared(app) || plan.is_some_and(|plan| plan.sends(app));
+    apps.iter().filter(waits).cloned().collect()
 }

@@ -117,6 +117,8 @@ async fn no_app_is_sent_to_a_new_framework_until_the_tasks_of_the_former_have_en
         .await;
     };
     runs_as("first").await;
+    touch().await;
+    wait_for_object(declared.clone(), "web", "is ready", says("AppReady")).await;
 
     {
         let mut cluster = cluster.lock().unwrap();

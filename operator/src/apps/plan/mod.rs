@@ -61,10 +61,9 @@ pub struct Plan {
 }
 
 impl Plan {
-    pub fn sends_apps(&self) -> bool {
-        self.decisions
-            .values()
-            .any(|decision| matches!(decision, Decision::Apply { .. }))
+    /// Whether this app is to be sent, because Marathon does not have it as it is declared.
+    pub fn sends(&self, app: &MarathonApp) -> bool {
+        matches!(self.decisions.get(&app.name_any()), Some(Decision::Apply { .. }))
     }
 }
 
