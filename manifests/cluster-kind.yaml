@@ -1,14 +1,14 @@
-# Only for clouds that release 0.1.0 created without a container registry: only their clusters have this image of Marathon. For a new
-# cloud, use kind.yaml.
+# For a new cloud, use kind.yaml. This file is only for existing clouds that an early build of 0.1.0 created without a container registry,
+# because only their clusters have the image localhost/marathon-standin.
 #
-# The cloud of cluster.yaml on a kind cluster of your own machine: its proxies are published at ports of the node, which
-# kind-config.yaml leads to 127.0.0.1:5050, :8080 and :2181. Everyone who can reach these ports is root on the node.
+# This is the cloud of cluster.yaml, on a kind cluster on your own machine. Its proxies are exposed on node ports, which kind-config.yaml
+# maps to 127.0.0.1:5050, :8080 and :2181. Anyone who can reach these ports effectively has root on the node.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: mesoscloud
   labels:
-    # Needed by the slaves, which control the node's Docker. Everything else would pass `restricted`.
+    # The slaves need this level, because they control the node's Docker. All other pods meet the level `restricted`.
     pod-security.kubernetes.io/enforce: privileged
 ---
 apiVersion: mesoscloud.io/v1alpha1
@@ -17,7 +17,7 @@ metadata:
   name: cloud
   namespace: mesoscloud
 spec:
-  # `make up` builds this image of Apache Mesos from its package.
+  # `make up` builds this image of Apache Mesos from its PyPI package.
   masters:
     image: localhost/mesos:1.11.0
   slaves:

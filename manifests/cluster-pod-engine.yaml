@@ -1,12 +1,12 @@
-# A whole cloud for any cluster whose nodes admit privileged pods (GKE Autopilot and Fargate do not): its slaves have their own Docker
-# engine, so that no node needs one, and use no port of a node. `resources` limits what a slave may use; its CPU and memory are also what
-# the slave offers to tasks.
+# A complete cloud for any cluster that allows privileged pods (GKE Autopilot and Fargate do not). Each slave has its own Docker engine, so
+# the nodes do not need Docker, and the slaves use none of the nodes' ports. `resources` limits what a slave may use. The CPU and memory
+# limits also determine what the slave offers to tasks.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: mesoscloud
   labels:
-    # Needed by the engines. Everything else would pass `restricted`.
+    # The slaves' Docker engines need this level. All other pods meet the level `restricted`.
     pod-security.kubernetes.io/enforce: privileged
 ---
 apiVersion: mesoscloud.io/v1alpha1
@@ -15,10 +15,10 @@ metadata:
   name: cloud
   namespace: mesoscloud
 spec:
-  # The spec's defaults are images of 2016, which today's container runtimes may refuse. An existing cloud changes its versions in
-  # steps (docs/upgrading.md).
+  # The default images date from 2016, and current container runtimes may reject them. To change the versions of an existing cloud,
+  # follow the steps in docs/upgrading.md.
   zookeeper:
-    image: zookeeper:3.9.3 # the official one, github.com/31z4/zookeeper-docker
+    image: zookeeper:3.9.3 # the official image, github.com/31z4/zookeeper-docker
   masters:
     image: mesosphere/mesos-master:1.7.1 # github.com/mesosphere/docker-containers
   marathon:
@@ -28,7 +28,7 @@ spec:
     engine: Pod
     perNode: 1
     resources:
-      # Small, so that it fits on a small cluster. Important tasks need more.
+      # The requests are low, so that the cloud fits on a small cluster. Raise them if you run important tasks.
       requests: {cpu: 20m, memory: 512Mi, ephemeral-storage: 1Gi}
-      # Images, containers and sandboxes are on the node's disk. If a slave needs more of it than this, that slave is evicted, not others.
+      # Images, containers and sandboxes use the node's disk. A slave that exceeds this limit is evicted, rather than other pods.
       limits: {cpu: "2", memory: 4Gi, ephemeral-storage: 20Gi}

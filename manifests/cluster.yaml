@@ -1,14 +1,15 @@
-# A whole cloud for nodes that have Docker: its slaves start their tasks with the Docker engine of their node, at /var/run/docker.sock.
-# Where nodes have none, as in most clusters today, use cluster-pod-engine.yaml. `kubectl mesos create` writes a cloud that fits your cluster.
+# A complete cloud for nodes that run Docker. Its slaves start tasks with their node's Docker engine, at /var/run/docker.sock.
+# If your nodes do not run Docker, as in most clusters, use cluster-pod-engine.yaml. `kubectl mesos create` prints a cloud that suits your
+# cluster.
 #
-# Its proxies admit the pods of its own namespace, its tasks and `kubectl port-forward`; docs/security.md says how
-# to admit others.
+# The proxies accept connections from pods in the cloud's namespace, from the cloud's tasks and through `kubectl port-forward`.
+# docs/security.md explains how to allow other clients.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: mesoscloud
   labels:
-    # Needed by the slaves, which control the node's Docker. Everything else would pass `restricted`.
+    # The slaves need this level, because they control the node's Docker. All other pods meet the level `restricted`.
     pod-security.kubernetes.io/enforce: privileged
 ---
 apiVersion: mesoscloud.io/v1alpha1
@@ -17,10 +18,10 @@ metadata:
   name: cloud
   namespace: mesoscloud
 spec:
-  # The spec's defaults are images of 2016, which today's container runtimes may refuse. An existing cloud changes its versions in
-  # steps (docs/upgrading.md).
+  # The default images date from 2016, and current container runtimes may reject them. To change the versions of an existing cloud,
+  # follow the steps in docs/upgrading.md.
   zookeeper:
-    image: zookeeper:3.9.3 # the official one, github.com/31z4/zookeeper-docker
+    image: zookeeper:3.9.3 # the official image, github.com/31z4/zookeeper-docker
   masters:
     image: mesosphere/mesos-master:1.7.1 # github.com/mesosphere/docker-containers
   marathon:
