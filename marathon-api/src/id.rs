@@ -35,7 +35,10 @@ pub(crate) fn problem(id: &str) -> Option<String> {
     let mut names = id.split('/').filter(|name| !name.is_empty());
     let is_host_name = |name: &str| name.split('.').all(|label| is_name(label, b"-"));
     if id.len() > MAX_ID_BYTES {
-        Some(format!("has {} bytes, and {MAX_ID_BYTES} are allowed", id.len()))
+        Some(format!(
+            "has {} bytes, but at most {MAX_ID_BYTES} are allowed",
+            id.len()
+        ))
     } else if !names.clone().all(is_host_name) {
         let error = "names can only have lower-case letters, digits, hyphens and dots, and each part between dots must begin and end with a letter or a digit";
         Some(error.to_owned())

@@ -49,10 +49,12 @@ static CACHE: LazyLock<Mutex<Cache>> = LazyLock::new(Mutex::default);
 /// Why a new constraint cannot have this expression.
 pub fn problem(source: &str) -> Option<String> {
     if source.len() > MAX_PATTERN_BYTES {
-        Some(format!("a regular expression can have {MAX_PATTERN_BYTES} bytes"))
+        Some(format!(
+            "a regular expression can have at most {MAX_PATTERN_BYTES} bytes"
+        ))
     } else if size(source) > MAX_PATTERN_SIZE {
         Some(format!(
-            "a regular expression can have a size of {MAX_PATTERN_SIZE}, with its repetitions written out"
+            "a regular expression can have a size of at most {MAX_PATTERN_SIZE} when its repetitions are expanded"
         ))
     } else {
         let is_invalid = compiled(source).is_none();

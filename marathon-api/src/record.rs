@@ -40,7 +40,7 @@ pub fn decode<T: DeserializeOwned>(record: &[u8]) -> Result<T, String> {
     }
     let json = lz4_flex::decompress(compressed, size).map_err(damaged)?;
     serde_json::from_slice(&json)
-        .map_err(|error| format!("its JSON is not as expected at column {}", error.column()))
+        .map_err(|error| format!("its JSON has unexpected content at column {}", error.column()))
 }
 
 #[cfg(test)]
@@ -61,7 +61,7 @@ mod tests {
                 &[1, 255, 255, 255, 255, 0],
                 "4294967295 bytes, and the limit is 255",
             ),
-            (&valid, "not as expected at column"),
+            (&valid, "unexpected content at column"),
         ] {
             let error = decode::<Vec<u32>>(record).unwrap_err();
             assert!(error.contains(expected) && !error.contains("secret"), "{error}");

@@ -25,7 +25,7 @@ impl Selector {
         let error =
             |reason: &str| format!("Can not parse label selector {}. Reason: {reason}", excerpt(text));
         if text.len() > MAX_SELECTOR_BYTES {
-            return Err(error(&format!("it can have {MAX_SELECTOR_BYTES} bytes")));
+            return Err(error(&format!("it can have at most {MAX_SELECTOR_BYTES} bytes")));
         }
         let mut parser = Parser(text);
         let conditions = parser.list(Parser::condition);

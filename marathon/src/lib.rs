@@ -76,7 +76,7 @@ async fn run(
 ) -> Result<(), String> {
     let settings = Arc::new(Settings::read(variables, arguments)?);
     let (ensemble, masters) = election::servers(&settings)?;
-    let failed = |error| format!("cannot wait for signals: {error}");
+    let failed = |error| format!("cannot install the signal handlers: {error}");
     let mut terminate = signal(SignalKind::terminate()).map_err(failed)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(failed)?;
     let address = format!("{}:{}", settings.http_address, settings.http_port);
@@ -114,10 +114,10 @@ async fn run(
         _ = terminate.recv() => {}
         _ = interrupt.recv() => {}
         // Without these two, it would be of no use.
-        _ = &mut server => return Err("the server has ended".to_owned()),
+        _ = &mut server => return Err("the HTTP server stopped unexpectedly".to_owned()),
         ended = &mut candidacy => {
             let ended = ended.map_err(|error| error.to_string()).flatten();
-            return Err(ended.err().unwrap_or_else(|| "the candidacy has ended".to_owned()));
+            return Err(ended.err().unwrap_or_else(|| "the leader election stopped unexpectedly".to_owned()));
         }
     }
     tracing::info!("shutting down");
@@ -128,7 +128,7 @@ async fn run(
 
 async fn listen(address: &str) -> Result<TcpListener, String> {
     let listener = TcpListener::bind(address).await;
-    let listener = listener.map_err(|error| format!("cannot listen at {address}: {error}"))?;
-    tracing::info!("listening at {address}");
+    let listener = listener.map_err(|error| format!("cannot listen on {address}: {error}"))?;
+    tracing::info!("listening on {address}");
     Ok(listener)
 }

@@ -65,13 +65,13 @@ const WITHOUT_EFFECT: &str = "
     tracing use_syslog zk_compression zk_compression_threshold zk_connection_timeout zk_hosts
     zk_max_concurrency zk_max_node_size zk_max_versions zk_state zk_timeout";
 
-/// Runs apps on Apache Mesos, with the REST API of Marathon 1.11. Each setting can also be given as a variable:
-/// MARATHON_HTTP_PORT stands for --http_port.
+/// Runs apps on Apache Mesos, with the REST API of Marathon 1.11. Each flag can also be set as an environment variable, such as
+/// MARATHON_HTTP_PORT for --http_port.
 #[derive(Debug, Parser)]
 #[command(
     name = "mesoscloud-marathon",
     version,
-    after_help = "To take over from the original, see `mesoscloud-marathon takeover --help`.",
+    after_help = "To take over from the original Marathon, see `mesoscloud-marathon takeover --help`.",
     args_override_self = true,
     rename_all = "snake_case"
 )]
@@ -85,23 +85,23 @@ pub struct Settings {
     /// The name or address at which other Marathons and the masters reach this one [default: the machine's name]
     #[arg(long, default_value_t = own_hostname(), hide_default_value = true)]
     pub hostname: String,
-    /// The address at which to listen
+    /// The address to listen on for HTTP
     #[arg(long, default_value = "0.0.0.0")]
     pub http_address: String,
     #[arg(long, default_value_t = 8080, value_parser = clap::value_parser!(u16).range(1..))]
     pub http_port: u16,
-    /// The address at which to listen for HTTPS
+    /// The address to listen on for HTTPS
     #[arg(long, default_value = "0.0.0.0")]
     pub https_address: String,
     #[arg(long, default_value_t = 8443)]
     pub https_port: u16,
-    /// The certificate for HTTPS and those that sign it, as a PEM file. It is read again when it changes
+    /// The certificate chain for HTTPS, as a PEM file. It is reloaded when it changes
     #[arg(long, requires = "ssl_key_path")]
     pub ssl_certificate_path: Option<PathBuf>,
     /// The certificate's private key, as a PEM file
     #[arg(long, requires = "ssl_certificate_path")]
     pub ssl_key_path: Option<PathBuf>,
-    /// user:password, without which only /ping and /metrics respond
+    /// Credentials that clients must send, as user:password. Only /ping and /metrics respond without them
     #[arg(long, env = "MESOSPHERE_HTTP_CREDENTIALS", hide_env_values = true)]
     pub http_credentials: Option<String>,
     /// The DNS names by which clients may address Marathon, such as marathon.example.com,*.example.org. This protects a Marathon without
@@ -112,7 +112,7 @@ pub struct Settings {
     /// The name with which Marathon registers as a framework
     #[arg(long, default_value = "marathon")]
     pub framework_name: String,
-    /// How long ZooKeeper waits for a silent Marathon before another one leads, in milliseconds. The servers may allow less
+    /// The ZooKeeper session timeout, after which an unresponsive leader is replaced, in milliseconds. The servers may impose a shorter one
     #[arg(long, default_value = "10000", value_parser = millis(0..=MAX_SESSION_MILLIS))]
     pub zk_session_timeout: Duration,
     /// How long a standby waits for a connection to the leader, in milliseconds
@@ -121,19 +121,19 @@ pub struct Settings {
     /// How long a standby waits for the leader's response, in milliseconds
     #[arg(long = "leader_proxy_read_timeout", default_value = "10000", value_parser = millis(1..=u64::MAX))]
     pub proxy_read_timeout: Duration,
-    /// The user as which tasks run [default: the one that runs Marathon; root if it has no name]
+    /// The user that tasks run as [default: the user that runs Marathon, or root if that user has no name]
     #[arg(long, default_value_t = own_user(), hide_default_value = true)]
     pub mesos_user: String,
-    /// The role of apps that name none. Persistent volumes need another one than *, which needs Mesos 1.3 or newer
+    /// The default role of apps. Persistent volumes need a role other than *, which requires Mesos 1.3 or newer
     #[arg(long, default_value = ANY_ROLE, value_parser = role)]
     pub mesos_role: String,
     /// The directory with a file for each secret that apps can use
     #[arg(long)]
     pub secrets_directory: Option<PathBuf>,
-    /// Whether agents lose their disks when they are replaced. Then new apps cannot have persistent volumes
+    /// Whether agents lose their disks when they are replaced. If so, new apps cannot have persistent volumes
     #[arg(long, num_args = 0..=1, default_value_t = false, default_missing_value = "true", action = ArgAction::Set)]
     ephemeral_agents: bool,
-    /// The name with which Marathon logs in to the masters
+    /// The principal with which Marathon authenticates to the masters
     #[arg(long = "mesos_authentication_principal")]
     pub mesos_principal: Option<String>,
     /// The principal's secret
@@ -142,20 +142,20 @@ pub struct Settings {
     /// The file with the principal's secret
     #[arg(long = "mesos_authentication_secret_file", conflicts_with = "mesos_secret")]
     mesos_secret_file: Option<String>,
-    /// The address of the web page, for links from Mesos' page [default: this Marathon's address]
+    /// The URL of Marathon's web UI, for links from Mesos' web UI [default: this Marathon's address]
     #[arg(long)]
     webui_url: Option<String>,
-    /// How long tasks run on without any Marathon, in seconds
+    /// How long Mesos keeps the tasks running while no Marathon is connected, in seconds
     #[arg(long, default_value_t = 604_800.0, value_parser = failover_seconds)]
     pub failover_timeout: f64,
-    /// A task that does not run after this time is killed, in milliseconds
+    /// How long a task may take to start running before it is killed, in milliseconds
     #[arg(long, default_value = "300000", value_parser = millis(1..=u64::MAX))]
     pub task_launch_timeout: Duration,
-    /// Marathon asks for offers of all agents at most once in this time, in milliseconds
+    /// The minimum time between two requests to Mesos to revive offers, in milliseconds
     #[arg(long = "min_revive_offers_interval", default_value = "1000", value_parser = millis(0..=u64::MAX))]
     pub revive_interval: Duration,
-    /// With task_killing, each kill is published as the status TASK_KILLING. With secrets, apps can name secrets even without
-    /// --secrets_directory, and wait for them. The original's other features have no effect
+    /// Features to enable. With task_killing, each kill is published as the status TASK_KILLING. With secrets, apps can refer to secrets
+    /// even without --secrets_directory, and wait for them. The original Marathon's other features have no effect
     #[arg(long, num_args = 0..=1, default_value = "", default_missing_value = "", hide_default_value = true)]
     enable_features: String,
 }
@@ -180,7 +180,9 @@ fn role(text: &str) -> Result<String, &'static str> {
             && !name.contains(|it: char| it.is_whitespace() || it.is_control() || it == '\\')
     };
     let is_valid = text == ANY_ROLE || text.split('/').all(is_name);
-    is_valid.then(|| text.to_owned()).ok_or("it is no name of a role")
+    is_valid
+        .then(|| text.to_owned())
+        .ok_or("it is not a valid role name")
 }
 
 /// An address without the password that it may contain, for people to see.
@@ -231,7 +233,11 @@ fn from_command_line(
         } else {
             match flags.last_mut() {
                 Some((_, value @ None)) => *value = Some(argument),
-                _ => return Err(format!("'{argument}' belongs to no flag")),
+                _ => {
+                    return Err(format!(
+                        "unexpected argument '{argument}', which is not the value of any flag"
+                    ));
+                }
             }
         }
     }
@@ -268,7 +274,7 @@ impl Settings {
             } else {
                 let variable = format!("{PREFIX}{}", name.to_uppercase());
                 return Err(format!(
-                    "there is no setting --{name} ({variable}); --help lists all"
+                    "there is no setting --{name} ({variable}); --help lists all settings"
                 ));
             }
         }

@@ -127,7 +127,10 @@ impl Walk {
         }
         match (kind, value) {
             (Kind::List(_), Value::Array(values)) if values.len() > MAX_LIST_ENTRIES => {
-                let error = format!("has {} entries, and {MAX_LIST_ENTRIES} are allowed", values.len());
+                let error = format!(
+                    "has {} entries, but at most {MAX_LIST_ENTRIES} are allowed",
+                    values.len()
+                );
                 self.found.push(Violation::new(&self.path, error));
             }
             (Kind::List(kind), Value::Array(values)) => {

@@ -112,7 +112,8 @@ impl<'a> PatternBudget<'a> {
             }
             if self.size > MAX_REQUEST_PATTERN_SIZE {
                 let error = format!(
-                    "the regular expressions of one request can have a total size of {MAX_REQUEST_PATTERN_SIZE}; send fewer of them at a time"
+                    "the regular expressions of one request can have a total size of at most {MAX_REQUEST_PATTERN_SIZE}; send fewer of \
+                     them at a time"
                 );
                 return Err(ValidationError::invalid("/constraints", &error));
             }

@@ -125,7 +125,7 @@ impl Original {
         original.add_info(info, &mut found);
         original.add_group(&responses.groups, &mut found);
         if let Some(pods) = &responses.pods {
-            let reason = "MesosCloud's Marathon has no pods; make each container an app of its own, and delete the pod";
+            let reason = "MesosCloud's Marathon does not support pods; turn each container into a separate app, and delete the pod";
             match parse::<Vec<Pod>>(Responses::PODS, pods) {
                 Ok(pods) => found.extend(pods.iter().map(|pod| Obstacle::lasting(reason).of(&pod.id))),
                 Err(obstacle) => found.push(obstacle),
@@ -151,12 +151,12 @@ impl Original {
         self.role = config.mesos_role.filter(|role| role != "*");
         if info.buildref.starts_with("MesosCloud") {
             found.push(Obstacle::lasting(
-                "the Marathon that leads is MesosCloud's already, so there is nothing to take over",
+                "the leading Marathon is already MesosCloud's, so there is nothing to take over",
             ));
         }
         if !VERSIONS.contains(&self.version) {
             found.push(Obstacle::lasting(format!(
-                "the original has the version {}, and only 1.1 to 1.11 can be taken over; change to one of those first",
+                "the original Marathon has version {}, but only 1.1 to 1.11 can be taken over; change to one of those versions first",
                 excerpt(&info.version)
             )));
         }
@@ -171,8 +171,8 @@ impl Original {
             .filter(|seconds| *seconds < MIN_FAILOVER_SECONDS)
         {
             found.push(Obstacle::lasting(format!(
-                "Mesos would end all tasks {seconds} seconds after the original has stopped; restart it with a \
-                 --failover_timeout of at least {MIN_FAILOVER_SECONDS}"
+                "Mesos would kill all tasks {seconds} seconds after the original has stopped; restart it with a --failover_timeout of at \
+                 least {MIN_FAILOVER_SECONDS}"
             )));
         }
         for (flag, value) in [
@@ -238,7 +238,7 @@ pub fn read_definition(shown: &Value, role: Option<&str>) -> Result<App, Validat
     // Versions are compared as text, so all must have the same number of digits.
     let time = |value: &Value| Some(Timestamp::deserialize(value).ok()?.to_string());
     let version = time(&shown["version"]);
-    app.version = version.ok_or_else(|| ValidationError::invalid("/version", "is not a time"))?;
+    app.version = version.ok_or_else(|| ValidationError::invalid("/version", "is not a valid timestamp"))?;
     let changed_at = |name: &str| time(&shown["versionInfo"][name]).unwrap_or_else(|| app.version.clone());
     app.version_info = VersionInfo {
         last_scaling_at: changed_at("lastScalingAt"),
@@ -250,7 +250,7 @@ pub fn read_definition(shown: &Value, role: Option<&str>) -> Result<App, Validat
 impl Deployment {
     fn obstacles(&self) -> Vec<Obstacle> {
         let obstacle = Obstacle::transient(format!(
-            "a deployment is under way; wait until it ends, or if it cannot, cancel it with DELETE /v2/deployments/{}?force=true",
+            "a deployment is in progress; wait until it finishes, or if it is stuck, cancel it with DELETE /v2/deployments/{}?force=true",
             self.id
         ));
         match self.affected_apps.as_slice() {
@@ -281,6 +281,6 @@ fn parse<T: DeserializeOwned>(path: &str, body: &Value) -> Result<T, Obstacle> {
 /// It does not quote the response, which may contain passwords.
 fn unexpected(path: &str) -> Obstacle {
     Obstacle::lasting(format!(
-        "the response to GET {path} is not that of a Marathon from 1.1 to 1.11; check what responds at its address"
+        "the response to GET {path} does not look like one from Marathon 1.1 to 1.11; check what responds at its address"
     ))
 }

@@ -75,10 +75,10 @@ impl fmt::Display for Change {
             ChangeKind::DestroyedVolume => {
                 "has lost a persistent volume, for which the original will wait until its task is wiped"
             }
-            ChangeKind::Created => "was created, and will be gone",
-            ChangeKind::Deleted => "was deleted, and will be back",
-            ChangeKind::Changed => "was changed, and will have its earlier definition",
-            ChangeKind::Scaled => "was scaled, and will have its earlier number of instances",
+            ChangeKind::Created => "was created, and will be removed",
+            ChangeKind::Deleted => "was deleted, and will be restored",
+            ChangeKind::Changed => "was changed, and will return to its earlier definition",
+            ChangeKind::Scaled => "was scaled, and will return to its earlier number of instances",
         };
         write!(formatter, "{} {text}", self.id)
     }

@@ -6,7 +6,7 @@ use crate::definition::{CheckProtocol, ContainerKind, HealthCheck, IpProtocol};
 use crate::error::excerpt;
 use crate::limits::MAX_HEALTH_CHECKS;
 
-const UNESCAPED_PATH: &str = "must be the path of a URL, in which spaces and the like are percent-encoded";
+const UNESCAPED_PATH: &str = "must be a URL path, with spaces and other special characters percent-encoded";
 
 pub(super) fn check(app: &App, report: &mut Report<'_>) {
     let (checks, ports) = (&app.health_checks, app.ports());
@@ -66,7 +66,7 @@ fn health_check_rules(
         (
             is_command == check.command.is_some(),
             "",
-            "COMMAND is the protocol of a check with a command, and of no other",
+            "a check must have a command if its protocol is COMMAND, and must not have one otherwise",
         ),
         (
             is_command

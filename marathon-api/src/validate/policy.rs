@@ -73,13 +73,14 @@ impl Policy {
             found.push(Violation::new("/role", "Resident apps cannot have the role *"));
         }
         if app.is_resident() && self.has_ephemeral_agents && !present.is_some_and(App::is_resident) {
-            let error = "the agents of this Marathon lose their disks when they are replaced, and persistent volumes with them. To \
-                         accept that, start Marathon with MARATHON_EPHEMERAL_AGENTS=false";
+            let error = "this Marathon's agents lose their disks, including persistent volumes, when they are replaced. To accept that, \
+                 start Marathon with MARATHON_EPHEMERAL_AGENTS=false";
             found.push(Violation::new("/container/volumes", error));
         }
         if !self.has_secrets && !app.secrets.is_empty() && present.is_none_or(|it| it.secrets != app.secrets)
         {
-            let error = "this Marathon has no secrets: start it with --secrets_directory, or in a cloud, set spec.marathon.appSecrets";
+            let error = "secrets are not enabled in this Marathon: start it with --secrets_directory, or in a cloud, set \
+                 spec.marathon.appSecrets";
             found.push(Violation::new("/secrets", error));
         }
         ValidationError::unless_valid(&found)

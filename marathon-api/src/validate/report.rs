@@ -31,7 +31,7 @@ impl Report<'_> {
 
     /// Reports a list that is too long, and returns whether it is within the limit.
     pub(super) fn limit(&mut self, path: &str, length: usize, max: usize) -> bool {
-        let error = format_args!("has {length} entries, and {max} are allowed");
+        let error = format_args!("has {length} entries, but at most {max} are allowed");
         self.require(length <= max, path, error, path);
         length <= max
     }

@@ -14,8 +14,8 @@ pub(super) fn check(app: &App, report: &mut Report<'_>) {
     report.limit("/secrets", app.secrets.len(), MAX_SECRETS);
     for (name, secret) in app.secrets.iter().filter(|(_, secret)| secret.path().is_none()) {
         let error = format_args!(
-            "must be the path of a file in the secrets directory, of at most {MAX_SECRET_SOURCE_BYTES} bytes: no name in it can be \
-             empty, be a dot, or begin with two dots"
+            "must be the path of a file in the secrets directory, of at most {MAX_SECRET_SOURCE_BYTES} bytes: no path component can be \
+             empty, be a single dot, or begin with two dots"
         );
         report.require(
             false,
@@ -56,7 +56,7 @@ pub(super) fn check(app: &App, report: &mut Report<'_>) {
             report.require(
                 app.cmd.is_some() || app.docker().is_none(),
                 &place,
-                "the task's shell writes the file of a secret, so an app with an image needs cmd; name the image's entrypoint there",
+                "a secret's file is written by the task's shell, so an app with an image needs cmd; put the image's entrypoint there",
                 path,
             );
         }
@@ -87,10 +87,10 @@ fn file_problem(app: &App, path: &str) -> Option<&'static str> {
     } else if path.contains(char::is_control) || names.any(|name| matches!(name, "" | "." | "..")) {
         Some("must be the path of a file, without . and ..")
     } else if matches!(path, "stdout" | "stderr") {
-        Some("must not be the task's output")
+        Some("must not be stdout or stderr, which contain the task's output")
     } else if path.starts_with('/') && app.docker().is_none() {
         Some(
-            "must be relative to the sandbox, because a task without an image has the file system of its agent",
+            "must be relative to the sandbox, because a task without an image uses the file system of its agent",
         )
     } else {
         None

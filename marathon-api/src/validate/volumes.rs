@@ -57,8 +57,12 @@ fn check_mount(app: &App, volume: &Volume, place: &str, report: &mut Report<'_>)
     {
         Some("must be the name of a directory, without # and \\".to_owned())
     } else {
-        (path.len() > longest)
-            .then(|| format!("has {} bytes, and {longest} are allowed in this app", path.len()))
+        (path.len() > longest).then(|| {
+            format!(
+                "has {} bytes, but at most {longest} are allowed in this app",
+                path.len()
+            )
+        })
     };
     report.add(problem, format_args!("{place}/containerPath"), path);
     let is_writable = volume.mode != Some(VolumeMode::Ro);

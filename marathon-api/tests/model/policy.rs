@@ -93,13 +93,10 @@ fn settings_keep_out_new_volumes_and_secrets_but_not_stored_ones() {
             policy("*", true, false),
             "/role: Resident apps cannot have the role *",
         ),
-        (
-            policy("prod", false, false),
-            "/secrets: this Marathon has no secrets",
-        ),
+        (policy("prod", false, false), "/secrets: secrets are not enabled"),
         (
             policy("prod", true, true),
-            "/container/volumes: the agents of this Marathon lose their disks",
+            "/container/volumes: this Marathon's agents lose their disks",
         ),
     ];
     for (policy, expected) in &refusing {

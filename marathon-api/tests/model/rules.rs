@@ -136,7 +136,7 @@ fn the_rules_for_networks_and_checks_are_applied() {
         [bridged(json!([{"hostPort": 53}, {"hostPort": 53, "protocol": "udp,tcp"}])), "/container/portMappings: Ports must be unique."],
         [bridged(json!([{"name": "a"}, {"name": "a"}])), "/container/portMappings: Port names must be unique."],
         [bridged(json!([{"networkNames": ["n"]}])), "/container/portMappings(0)/networkNames(0): is not one of ()"],
-        [{"healthChecks": [{"protocol": "COMMAND"}]}, "/healthChecks(0): COMMAND is"],
+        [{"healthChecks": [{"protocol": "COMMAND"}]}, "/healthChecks(0): a check must have a command"],
         [{"healthChecks": [{"protocol": "MESOS_TCP"}, {"protocol": "MESOS_HTTP"}]}, "/: AppDefinition can contain at most one"],
         [{"healthChecks": [{"port": 80, "portIndex": 1}]}, "/healthChecks(0): Health check port indices"],
         [{"healthChecks": [{"protocol": "MESOS_TCP"}], "ports": []}, "/healthChecks(0): Health check port indices"],
@@ -213,7 +213,7 @@ fn a_definition_at_a_limit_is_accepted_and_one_beyond_it_is_not() {
         };
         assert_eq!(errors_with(max), [""; 0]);
         assert!(
-            errors_with(max + 1)[0].ends_with(&format!("and {max} are allowed")),
+            errors_with(max + 1)[0].ends_with(&format!("but at most {max} are allowed")),
             "{field}"
         );
     }

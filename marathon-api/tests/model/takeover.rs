@@ -65,15 +65,15 @@ fn each_obstacle_is_named() {
             "",
             "pods",
             json!([{"id": "/p"}]),
-            "/p: MesosCloud's Marathon has no pods",
+            "/p: MesosCloud's Marathon does not support pods",
         ),
         ("", "pods", json!({}), "GET /v2/pods is not"),
         ("", "deployments", json!(null), "GET /v2/deployments is not"),
         ("", "info", json!("<html>"), "GET /v2/info is not"),
         // Without the list, it is not known that there are no apps.
         ("/groups", "apps", json!(null), "GET /v2/groups is not"),
-        ("/info", "version", json!("0.15.3"), "has the version 0.15.3"),
-        ("/info", "version", json!("1.12.0"), "has the version 1.12.0"),
+        ("/info", "version", json!("0.15.3"), "has version 0.15.3"),
+        ("/info", "version", json!("1.12.0"), "has version 1.12.0"),
         (
             "/info",
             "buildref",

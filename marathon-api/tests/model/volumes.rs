@@ -61,7 +61,7 @@ fn volumes_that_mesos_could_not_make_are_rejected() {
         ],
         [
             at(&"a".repeat(217)),
-            "/container/volumes(0)/containerPath: has 217 bytes, and 216"
+            "/container/volumes(0)/containerPath: has 217 bytes, but at most 216"
         ],
         [
             with_volumes(&json!([volume, volume])),
@@ -177,9 +177,9 @@ fn secrets_that_could_not_reach_a_task_are_rejected() {
         [source("//etc/passwd"), "/secrets/s/source: must be the path of a file in"],
         [source(&"a".repeat(254)), "/secrets/s/source: must be the path of a file in"],
         [file("../a"), "/container/volumes(0)/containerPath: must be the path of a file"],
-        [file("stdout"), "/container/volumes(0)/containerPath: must not be the task's output"],
+        [file("stdout"), "/container/volumes(0)/containerPath: must not be stdout or stderr"],
         [file("/etc/password"), "/container/volumes(0)/containerPath: must be relative"],
-        [of_entrypoint, "/container/volumes(0): the task's shell writes"],
+        [of_entrypoint, "/container/volumes(0): a secret's file is written by"],
         [pulled, "/container/docker/pullConfig: pullConfig is not supported with Docker"],
     ]));
 }

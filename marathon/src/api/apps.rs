@@ -168,7 +168,7 @@ impl ApiRequest {
             bytes += json_size(&app, MAX_UPDATED_BYTES);
             if bytes > MAX_UPDATED_BYTES {
                 let error =
-                    format!("the apps of one request can have at most {MAX_UPDATED_BYTES} bytes together");
+                    format!("the apps of one request can have at most {MAX_UPDATED_BYTES} bytes in total");
                 return Err(ApiError::invalid("/", &error));
             }
             apps.push(app);
@@ -218,8 +218,8 @@ pub fn list(state: &State, parameters: &Parameters) -> ApiResult {
 pub fn show(state: &State, id: &str, parameters: &Parameters) -> ApiResult {
     if let Some(reason) = state.set_aside_because(id) {
         let message = format!(
-            "A record of the app '{id}' cannot be read, because {reason}. Its tasks run on until it is replaced or deleted. \
-             /v2/apps{id}/versions has its definitions."
+            "A record of the app '{id}' cannot be read, because {reason}. Its tasks keep running until the app is replaced or deleted. \
+             /v2/apps{id}/versions lists its stored definitions."
         );
         return Err(ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message));
     }

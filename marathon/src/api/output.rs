@@ -115,7 +115,7 @@ pub async fn read(
         }
     };
     let part = timeout(TIMEOUT, reading).await;
-    let part = part.unwrap_or_else(|_| Err(unreachable("the agent took too long to answer")));
+    let part = part.unwrap_or_else(|_| Err(unreachable("the agent took too long to respond")));
     if part.is_err() {
         // The agent may have another address now.
         KNOWN.lock().await.remove(task);
@@ -141,10 +141,10 @@ async fn find(leader: &Leader, task: &str) -> Result<Sandbox, ApiError> {
     let running = state.tasks.get(task).map(|task| task.slave.clone());
     let mut failures = state.failures.values();
     let failed = || Some(failures.find(|failure| failure.task_id == task)?.slave_id.clone());
-    let gone = |what: &str| ApiError::new(StatusCode::NOT_FOUND, format!("{what} task '{task}' any more"));
+    let gone = |what: &str| ApiError::new(StatusCode::NOT_FOUND, format!("{what} task '{task}'"));
     let slave = running
         .or_else(failed)
-        .ok_or_else(|| gone("Marathon does not know"))?;
+        .ok_or_else(|| gone("Marathon no longer knows"))?;
     let framework = state.framework.clone();
     drop(state);
     let master = leader.master.borrow().clone();
@@ -152,7 +152,7 @@ async fn find(leader: &Leader, task: &str) -> Result<Sandbox, ApiError> {
     let agents: Agents = get(leader, &format!("http://{master}/master/slaves?slave_id={slave}")).await?;
     let agent = agents.slaves.into_iter().find(|agent| agent.id == slave);
     let agent = agent.as_ref().and_then(|agent| agent.pid.split_once('@'));
-    let (_, agent) = agent.ok_or_else(|| gone("there is no agent with the files of"))?;
+    let (_, agent) = agent.ok_or_else(|| gone("Mesos no longer knows the agent that has the files of"))?;
     let state: AgentState = get(leader, &format!("http://{agent}/state")).await?;
     let frameworks = state.frameworks.into_iter().chain(state.completed_frameworks);
     let own = frameworks.filter(|other| Some(&other.id) == framework.as_ref());
@@ -162,7 +162,7 @@ async fn find(leader: &Leader, task: &str) -> Result<Sandbox, ApiError> {
     let sandbox = Sandbox {
         agent: agent.to_owned(),
         directory: executor
-            .ok_or_else(|| gone("the agent does not have the files of"))?
+            .ok_or_else(|| gone("the agent no longer has the files of"))?
             .directory,
     };
     let mut known = KNOWN.lock().await;
@@ -186,7 +186,7 @@ async fn get<T: for<'a> Deserialize<'a>>(leader: &Leader, url: &str) -> Result<T
                 "the agent has no such file, or has removed it",
             ));
         }
-        status => return Err(unreachable(&format!("Mesos answers {status}"))),
+        status => return Err(unreachable(&format!("Mesos responded with {status}"))),
     }
     let _reader = READERS.acquire().await;
     let body = Limited::new(answer.into_body(), MAX_ANSWER).collect().await;

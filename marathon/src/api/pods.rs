@@ -12,7 +12,8 @@ impl ApiRequest {
         match (self.method(), path) {
             ("GET", [] | ["::status"]) => Ok(ok(&json!([]))),
             ("POST" | "PUT", _) => {
-                let error = "MesosCloud's Marathon has no pods; make each container an app of its own";
+                let error =
+                    "MesosCloud's Marathon does not support pods; turn each container into a separate app";
                 Err(ApiError::invalid("/", error))
             }
             ("GET" | "DELETE", path) => {

@@ -40,7 +40,7 @@ impl CallQueue {
         }
         if dropped > 0 && !self.sender.is_closed() {
             tracing::warn!(
-                "dropping {dropped} calls, because {} are waiting for the master",
+                "dropping {dropped} calls, because {} are already queued for the master",
                 self.len()
             );
         }

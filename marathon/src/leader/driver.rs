@@ -97,7 +97,7 @@ impl Driver {
     async fn follow(&mut self, master: Option<&Master>) -> Infallible {
         self.leader.handle(State::lose_master).await;
         let Some((_, address)) = master else {
-            tracing::warn!("no Mesos master leads");
+            tracing::warn!("there is no leading Mesos master");
             return std::future::pending().await;
         };
         (self.roles, self.previous) = (Roles::default(), None);
@@ -123,7 +123,7 @@ impl Driver {
                     redirect = Some(leader);
                     continue;
                 }
-                Failure::Redirect(leader) => format!("it says that {leader} leads"),
+                Failure::Redirect(leader) => format!("it redirects to the leader {leader}"),
                 Failure::Other(reason) => reason,
             };
             self.previous = None;
@@ -195,7 +195,7 @@ impl Driver {
                     tracing::info!("subscribed to the Mesos master {address} as the framework {framework}");
                 }
                 Event::Error { error } if self.roles.refuse(roles, &error.message) => {
-                    tracing::warn!("the Mesos master {address} refuses a role: {}", error.message);
+                    tracing::warn!("the Mesos master {address} rejects a role: {}", error.message);
                     result = Err(Failure::Roles);
                 }
                 Event::Error { error } => {
@@ -240,9 +240,9 @@ impl Driver {
         match frameworks.abandoned(name) {
             None => Ok(()),
             Some(id) => Err(format!(
-                "it runs tasks of the framework {id}, which is also named {name:?}, but ZooKeeper has no state of it. No app is started, \
-                 because it could run twice. Restore a backup, or end those tasks (POST /master/teardown with frameworkId={id}), or \
-                 choose another --framework_name"
+                "it runs tasks of the framework {id}, which is also named {name:?}, but ZooKeeper has no state for that framework. No app \
+                 is started, because it could run twice. Restore a backup, or stop those tasks (POST /master/teardown with \
+                 frameworkId={id}), or choose another --framework_name"
             )
             .into()),
         }

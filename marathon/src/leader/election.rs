@@ -77,7 +77,7 @@ impl Candidate {
                 let pause = match self.stand(&client, &mut shutdown).await {
                     Ok(()) => Duration::ZERO,
                     Err(StorageError::Interrupted(error)) => {
-                        tracing::warn!("this candidacy has failed: {error}");
+                        tracing::warn!("leaving the election after an error: {error}");
                         RETRY_INTERVAL
                     }
                     Err(StorageError::Lasting(error)) => {
@@ -87,9 +87,7 @@ impl Candidate {
                             next_pause
                         };
                         next_pause = (pause * 2).min(MAX_PAUSE);
-                        tracing::warn!(
-                            "cannot use ZooKeeper: {error}; standing for election again in {pause:?}"
-                        );
+                        tracing::warn!("cannot use ZooKeeper: {error}; rejoining the election in {pause:?}");
                         pause
                     }
                     Err(StorageError::Incompatible(reason)) => return Err(reason),
@@ -131,7 +129,7 @@ impl Candidate {
         let address = self.settings.host_port();
         let created = client.create(&prefix, address.as_bytes(), &mode);
         let own = format!("{label}{}", created.await?.1);
-        tracing::info!("standing for election as {own}");
+        tracing::info!("joined the election as {own}");
         let ended = tokio::select! {
             ended = self.wait_for_turn(client, &parent, &own) => ended,
             _ = shutdown.wait_for(|ends| *ends) => Ok(()),
@@ -179,16 +177,16 @@ impl Candidate {
         leader.spawn_while_leading(driver::run(Arc::clone(&leader), self.masters.clone(), calls));
         leader.spawn_while_leading(secrets::run(Arc::clone(&leader)));
         let reign = Reign(leader);
-        tracing::info!("this Marathon leads");
+        tracing::info!("this Marathon is now the leader");
         self.leadership
             .send_replace(Leadership::Leading(Arc::clone(&reign.0)));
         let why = tokio::select! {
-            _ = gone => "its node in ZooKeeper is gone",
-            () = zookeeper::session_end(client) => "ZooKeeper has not been heard for too long",
+            _ = gone => "its election node in ZooKeeper was deleted",
+            () = zookeeper::session_end(client) => "ZooKeeper has not responded for too long",
             () = reign.0.abdicated.notified() => "it was asked to step down",
             error = reign.0.failure() => return Err(error),
         };
-        tracing::info!("this Marathon no longer leads: {why}");
+        tracing::info!("this Marathon is no longer the leader: {why}");
         Ok(())
     }
 }

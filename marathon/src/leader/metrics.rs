@@ -63,7 +63,11 @@ impl Metrics {
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
         let mut snapshot = Snapshot::default();
-        snapshot.gauge("leading", "Whether this Marathon leads", leadership.is_some());
+        snapshot.gauge(
+            "leading",
+            "Whether this Marathon is the leader",
+            leadership.is_some(),
+        );
         let uptime = self.started.elapsed().as_secs();
         snapshot.gauge("uptime.gauge.seconds", "Time since this Marathon started", uptime);
         if let Some((state, duration)) = leadership {
@@ -105,17 +109,17 @@ impl Snapshot {
         }
         let deployments = state.deployments.iter().count();
         for name in ["deployments", "deployments.active.gauge"] {
-            self.gauge(name, "Deployments that are not complete", deployments);
+            self.gauge(name, "Deployments in progress", deployments);
         }
         let groups = state.groups.len().saturating_sub(1);
-        self.gauge("groups.active.gauge", "Groups, without the root", groups);
+        self.gauge("groups.active.gauge", "Groups, excluding the root group", groups);
         self.gauge(
             "pods.active.gauge",
             "Pods, which this Marathon does not support",
             0,
         );
         let missing: usize = state.apps.keys().map(|app| state.missing_tasks(app)).sum();
-        let help = "Tasks that wait for an offer or for the end of a delay";
+        let help = "Tasks that are waiting for an offer or for a launch delay to expire";
         self.gauge("missing_tasks", help, missing);
         let help = "Records in ZooKeeper that cannot be read; the log names them";
         self.gauge("unreadable_records", help, state.unreadable_records());
@@ -138,18 +142,18 @@ impl Snapshot {
         }
         self.gauge(
             "instances.running.gauge",
-            "Tasks that run, healthy or not",
+            "Running tasks, healthy or not",
             running,
         );
         self.gauge(
             "instances.staged.gauge",
-            "Tasks that were launched, and do not run yet",
+            "Tasks that were launched, but are not running yet",
             staged,
         );
         let killed = self.tasks["killed"];
         self.gauge(
             "instances.inflight-kills.gauge",
-            "Tasks that were killed, and have not ended yet",
+            "Tasks that are being killed, but have not terminated yet",
             killed,
         );
     }
@@ -172,20 +176,20 @@ impl Snapshot {
             tasks.get_or_create(&[("state", *state)]).set(*count);
         }
         if !self.tasks.is_empty() {
-            registry.register("tasks", "Tasks, by their state", tasks);
+            registry.register("tasks", "Tasks, by state", tasks);
         }
         let offers = Family::<_, Counter>::default();
         for (result, count) in self.offers {
             offers.get_or_create(&[("answer", result)]).inc_by(count as u64);
         }
-        registry.register("offers", "Offers from Mesos, by what became of them", offers);
+        registry.register("offers", "Offers from Mesos, by how Marathon responded", offers);
         let requests = Family::<_, Counter>::default();
         for (code, count) in &self.responses {
             requests.get_or_create(&[("code", *code)]).inc_by(*count as u64);
         }
         registry.register(
             "http_requests",
-            "Requests, by the status code of the response",
+            "HTTP requests, by response status code",
             requests,
         );
         let mut text = String::new();

@@ -51,7 +51,7 @@ pub fn read_all(directory: Option<&Path>, sources: BTreeSet<String>) -> Secrets 
 fn read(directory: &Path, secret: &Secret) -> io::Result<SecretValue> {
     let path = secret
         .path()
-        .ok_or_else(|| io::Error::other("its source is no path in the secrets directory"))?;
+        .ok_or_else(|| io::Error::other("its source is not a valid path in the secrets directory"))?;
     let key = path.replace('/', "_");
     let found = directory
         .join(path)
@@ -63,7 +63,9 @@ fn read(directory: &Path, secret: &Secret) -> io::Result<SecretValue> {
     })?;
     // Kubernetes uses links within the directory. Opening a pipe would block.
     if !file.starts_with(directory.canonicalize()?) || !file.is_file() {
-        return Err(io::Error::other("it is no regular file in the secrets directory"));
+        return Err(io::Error::other(
+            "it is not a regular file in the secrets directory",
+        ));
     }
     let mut bytes = Vec::new();
     File::open(file)?
@@ -110,15 +112,15 @@ mod tests {
             ("/api/key", Ok("..data/api_key")),
             ("db/missing", Err("has no file db_missing")),
             (&absolute, Err("has no file")),
-            (&format!("/{absolute}"), Err("no path in")),
-            ("../outside", Err("no path in")),
-            ("db/../../outside", Err("no path in")),
-            ("..data/api_key", Err("no path in")),
-            ("db\0", Err("no path in")),
-            ("/", Err("no path in")),
-            ("link", Err("no regular file")),
-            ("up/outside", Err("no regular file")),
-            ("db", Err("no regular file")),
+            (&format!("/{absolute}"), Err("not a valid path in")),
+            ("../outside", Err("not a valid path in")),
+            ("db/../../outside", Err("not a valid path in")),
+            ("..data/api_key", Err("not a valid path in")),
+            ("db\0", Err("not a valid path in")),
+            ("/", Err("not a valid path in")),
+            ("link", Err("not a regular file")),
+            ("up/outside", Err("not a regular file")),
+            ("db", Err("not a regular file")),
             ("large", Err("more than 65536 bytes")),
         ] {
             let Secrets(mut read) = read_all(Some(&directory), [source.to_owned()].into());

@@ -21,7 +21,7 @@ impl Decoder {
             // Mesos passes on the bytes of attributes and messages as they are.
             match serde_json::from_str(&String::from_utf8_lossy(record)) {
                 Ok(event) => events.push(event),
-                Err(error) => tracing::error!("cannot read an event of the Mesos master: {error}"),
+                Err(error) => tracing::error!("cannot read an event from the Mesos master: {error}"),
             }
         }
         let used = self.0.len() - rest.len();
@@ -48,7 +48,7 @@ fn next_record<'a>(bytes: &mut &'a [u8]) -> Result<Option<&'a [u8]>, String> {
     let (length, rest): (usize, _) = length.zip(rest).ok_or("its response is not a stream of events")?;
     if length > MAX_RECORD_BYTES {
         return Err(format!(
-            "an event has {length} bytes, and {MAX_RECORD_BYTES} are allowed"
+            "an event has {length} bytes, but at most {MAX_RECORD_BYTES} are allowed"
         ));
     }
     Ok(rest.split_at_checked(length).map(|(record, rest)| {

@@ -44,12 +44,12 @@ impl Access {
         let headers = &request.headers;
         // After DNS rebinding, a page can add headers of its own, so every host that is named must be allowed.
         if let Some(host) = hosts(headers).find(|host| !self.allows_host(host)) {
-            let message = format!("the host '{host}' is not among those of --http_allowed_hosts");
+            let message = format!("the host '{host}' is not listed in --http_allowed_hosts");
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
         if !request.method.is_safe() && self.is_cross_origin(headers) {
-            let message = "the page of another site cannot change anything here. If this is Marathon's own page, its proxy must pass on \
-                           the Host header or set X-Forwarded-Host, or --webui_url must be its address";
+            let message = "cross-origin requests cannot change anything. If this request came from Marathon's own web UI, the proxy in \
+                 front of Marathon must forward the Host header or set X-Forwarded-Host, or --webui_url must be the UI's address";
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
         if !self.has_credentials(headers) {

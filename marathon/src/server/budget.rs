@@ -94,7 +94,9 @@ impl RequestBudget {
     fn take(&self, bytes: usize) -> Result<OwnedSemaphorePermit, ApiError> {
         let share = Arc::clone(&self.0).try_acquire_many_owned(permits(bytes));
         share.map_err(|_| {
-            let message = format!("all requests together can have at most {REQUEST_BUDGET} bytes; try again");
+            let message = format!(
+                "all requests in progress together can have at most {REQUEST_BUDGET} bytes; try again"
+            );
             ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
         })
     }
@@ -121,7 +123,7 @@ impl Dropped {
     /// The error to send instead. A change that has succeeded keeps its `status`.
     pub fn into_error(self, status: StatusCode) -> ApiError {
         let message = format!(
-            "the response of {} bytes was left out, because unread responses can have at most {RESPONSE_BUDGET} bytes together",
+            "the response of {} bytes was dropped, because unread responses can have at most {RESPONSE_BUDGET} bytes together",
             self.bytes
         );
         ApiError::new(status, message)

@@ -61,7 +61,7 @@ impl Forwarder {
         let not_sent = |error: &dyn std::fmt::Display| Failure::NotSent(error.to_string());
         if parts.headers.get_all(VIA).iter().any(|seen| *seen == via) {
             // The other one believes that this one leads. One of them will soon know better.
-            let error = format!("{own_address} and {leader} each take the other for the leader");
+            let error = format!("{own_address} and {leader} each believe that the other is the leader");
             return Ok(ApiError::new(StatusCode::BAD_GATEWAY, error).into_response());
         }
         let target = parts.uri.path_and_query().map_or("/", |path| path.as_str());

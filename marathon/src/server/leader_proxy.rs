@@ -142,7 +142,7 @@ impl LeaderProxy {
     async fn dispatch(&self, request: Received<'_>) -> Result<Response, ApiError> {
         let mut leadership = self.leadership.clone();
         let deadline = Instant::now() + LEADER_TIMEOUT;
-        let mut problem = "no Marathon leads at the moment".to_owned();
+        let mut problem = "there is no leading Marathon at the moment".to_owned();
         while Instant::now() < deadline {
             let current = leadership.borrow_and_update().clone();
             let next_attempt = match current {
@@ -175,7 +175,7 @@ impl LeaderProxy {
                 .await?;
             if !is_safe && !leader.stored().await {
                 let message =
-                    "this Marathon no longer leads, and does not know whether the change was stored";
+                    "this Marathon is no longer the leader, and does not know whether the change was stored";
                 return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message));
             }
             response
@@ -218,7 +218,9 @@ impl LeaderProxy {
 
     async fn take_turn(&self) -> Result<MutexGuard<'_, ()>, ApiError> {
         let turn = timeout(TURN_TIMEOUT, self.turn.lock()).await.map_err(|_| {
-            let message = format!("this request has waited for others for {TURN_TIMEOUT:?}; try again");
+            let message = format!(
+                "this request timed out after waiting {TURN_TIMEOUT:?} for other requests; try again"
+            );
             ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
         })?;
         // A queue of expensive requests could otherwise keep the runtime from polling the connection to ZooKeeper.

@@ -37,7 +37,7 @@ impl Certificate {
             known.0 = now;
             match read(&self.certificate, &self.key) {
                 Ok(acceptor) => known.1 = acceptor,
-                Err(error) => tracing::warn!("still using the certificate before: {error}"),
+                Err(error) => tracing::warn!("still using the previous certificate: {error}"),
             }
         }
         known.1.clone()

@@ -23,9 +23,9 @@ fn variables_of_others_are_ignored_and_wrong_ones_refused() {
         ("MARATHON_ZK_MAX_VERSIONS", "50", ""),
         ("MARATHON_DISABLE_METRICS", "", ""),
         ("MARATHON_MESOS_ROLE", "team/web_1", ""),
-        ("MARATHON_MESOS_ROLE", "a b", "no name of a role"),
-        ("MARATHON_MESOS_ROLE", "a/*", "no name of a role"),
-        ("MARATHON_MESOS_ROLE", "", "no name of a role"),
+        ("MARATHON_MESOS_ROLE", "a b", "not a valid role name"),
+        ("MARATHON_MESOS_ROLE", "a/*", "not a valid role name"),
+        ("MARATHON_MESOS_ROLE", "", "not a valid role name"),
         ("MARATHON_EPHEMERAL_AGENTS", "false", ""),
         ("MARATHON_SSL_KEYSTORE_PATH", "/a.jks", "PEM"),
         // Nobody's.
@@ -74,7 +74,7 @@ fn the_command_line_overrides_variables() {
         ("--http_port 2", Ok(2)),
         ("--http_port=2 --metrics", Ok(2)),
         ("", Ok(1)),
-        ("--http_port 2 3", Err("'3' belongs to no flag".to_owned())),
+        ("--http_port 2 3", Err("unexpected argument '3'".to_owned())),
     ] {
         let arguments = line.split_whitespace().map(str::to_owned);
         let settings = Settings::read(variables.clone().into_iter(), arguments);

@@ -18,8 +18,8 @@ pub fn read_mark(data: Option<&[u8]>) -> Result<Option<Mark>, String> {
     let mark = data.filter(|data| !data.is_empty()).map(decode).transpose();
     mark.map_err(|error| {
         format!(
-            "ZooKeeper's node {MARK_NODE} below the path of --zk cannot be read, because {error}; use the release that has written it, \
-             or restore a backup"
+            "ZooKeeper's node {MARK_NODE} below the path of --zk cannot be read, because {error}; use the release that wrote it, or \
+             restore a backup"
         )
     })
 }
@@ -29,9 +29,9 @@ pub fn check_fence(storage_version: Option<&[u8]>) -> Result<(), String> {
     match storage_version {
         None | Some(FENCE) => Ok(()),
         Some(_) => Err(format!(
-            "ZooKeeper has a takeover whose fence is gone, so the original may have changed apps and tasks since. To go on with the \
-             original's data, run `mesoscloud-marathon takeover revert`; to give that up, stop the original and delete the nodes state \
-             and {MARK_NODE} below the path of --zk"
+            "ZooKeeper has a takeover whose fence is gone, so the original may have changed apps and tasks since. To continue with the \
+             original's data, run `mesoscloud-marathon takeover revert`; to discard that data, stop the original and delete the nodes \
+             state and {MARK_NODE} below the path of --zk"
         )),
     }
 }
@@ -42,8 +42,8 @@ pub fn check_takeover(mark: Option<&[u8]>, storage_version: Option<&[u8]>) -> Re
         None => Ok(false),
         Some(Phase::Committed) => check_fence(storage_version).map(|()| true),
         Some(Phase::Void | Phase::Prepared) => Err(
-            "ZooKeeper has a takeover that is not complete, so the original's data counts, and this Marathon has changed nothing. \
-             Complete it with `mesoscloud-marathon takeover`, or start the original again"
+            "ZooKeeper has a takeover that is not complete, so the original's data is still authoritative, and this Marathon has changed \
+             nothing. Complete it with `mesoscloud-marathon takeover`, or start the original again"
                 .to_owned(),
         ),
     }
@@ -66,8 +66,8 @@ pub async fn check_admission(client: &zk::Client, ensemble: &Ensemble) -> Result
         (Some(_), _) => Ok(()),
         (None, false) => check_no_original_apps(client, ensemble).await,
         (None, true) => Err(StorageError::Incompatible(format!(
-            "ZooKeeper has a takeover whose records are gone, in {}. Restore a backup, or go back with `mesoscloud-marathon takeover \
-             revert`",
+            "ZooKeeper has a takeover whose records are gone, in {}. Restore a backup, or return to the original with `mesoscloud-marathon \
+             takeover revert`",
             ensemble.state_path()
         ))),
     }
@@ -92,7 +92,7 @@ async fn check_no_original_apps(client: &zk::Client, ensemble: &Ensemble) -> Res
     }
     if has_apps {
         return Err(StorageError::Incompatible(format!(
-            "ZooKeeper has apps of the original Marathon, in {path}. This one has changed nothing. To take them over, start the \
+            "ZooKeeper has apps of the original Marathon, in {path}. This Marathon has changed nothing. To take them over, start the \
              original again, and run `mesoscloud-marathon takeover`"
         )));
     }

@@ -28,7 +28,7 @@ pub async fn check_revision(client: &zk::Client, ensemble: &Ensemble) -> Result<
         ))),
         Ok(_) => Ok(()),
         Err(_) => {
-            tracing::warn!("ignoring {path} in ZooKeeper, which contains no number");
+            tracing::warn!("ignoring {path} in ZooKeeper, which does not contain a number");
             Ok(())
         }
     }

@@ -126,7 +126,7 @@ impl Store {
                 continue;
             }
             let restored = match (is_denied, was_written) {
-                (true, _) => Err("its ACL does not allow that".to_owned()),
+                (true, _) => Err("its ACL denies access".to_owned()),
                 (false, true) => state.restore(name, &record),
                 (false, false) => Ok(()),
             };
@@ -260,7 +260,7 @@ impl Store {
             }
         } else {
             tracing::error!(
-                "cannot read the journal in ZooKeeper: the last change, which was not acknowledged, may have been made only in part"
+                "cannot read the journal in ZooKeeper: the last change, which was not acknowledged, may have been applied only in part"
             );
         }
         self.clear_journal().await

@@ -12,8 +12,8 @@ const MAX_WAIT_SECONDS: u64 = 86_400;
 
 /// Takes over the apps and tasks of an original Marathon, without restarting a task.
 ///
-/// Give it the settings with which MesosCloud's Marathon will run, as flags or as MARATHON_* variables. Without a command, it prepares,
-/// says when to stop the originals, and commits. Every command can be killed at any moment, and repeated.
+/// Pass the settings with which MesosCloud's Marathon will run, as flags or as MARATHON_* variables. Without a command, it prepares the
+/// takeover, prints when to stop the original, and commits. Every command can safely be interrupted at any moment, and repeated.
 #[derive(Debug, Parser)]
 #[command(name = "mesoscloud-marathon takeover", rename_all = "snake_case")]
 pub struct Command {
@@ -22,20 +22,20 @@ pub struct Command {
     /// Also write the result to this file, as JSON of at most 4,096 bytes
     #[arg(long, global = true, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// How long to wait until no Marathon stands for election [default: 120, and 1800 without a command]
+    /// How long to wait for every Marathon to leave the election [default: 120, or 1800 without a command]
     #[arg(long, global = true, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(..=MAX_WAIT_SECONDS))]
     wait: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, Subcommand)]
 pub enum Step {
-    /// Name everything that stands in the way, and change nothing
+    /// List everything that blocks the takeover, and change nothing
     Check,
-    /// While the original serves: check, and store its apps so that they have no effect yet
+    /// While the original is running: check, and store an inactive copy of its apps
     Prepare,
-    /// When every original has stopped: fence it, so that MesosCloud's Marathon can start
+    /// After every instance of the original has stopped: fence it, so that MesosCloud's Marathon can start
     Commit,
-    /// When every MesosCloud's Marathon has stopped: go back to the original
+    /// After every instance of MesosCloud's Marathon has stopped: return to the original
     Revert(Revert),
 }
 

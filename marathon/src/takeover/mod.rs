@@ -47,7 +47,7 @@ pub async fn main(
     let report = match read_settings(variables, flags) {
         Ok((settings, ensemble, masters)) => tokio::select! {
             result = run(&command, &settings, ensemble, masters) => result.unwrap_or_else(|stop| *stop.report),
-            Some(()) = terminated() => Report::new(Outcome::Failed, "a signal has ended the command; run it again"),
+            Some(()) = terminated() => Report::new(Outcome::Failed, "the command was interrupted by a signal; run it again"),
         },
         Err(error) if matches!(command.step, Some(Step::Commit | Step::Revert(_))) => {
             Report::new(Outcome::Failed, error)

@@ -80,7 +80,7 @@ fn count(number: usize, noun: &str) -> String {
 pub fn require_original(nodes: &Nodes) -> Result<bool, Stop> {
     match mark(nodes)?.map(|mark| mark.phase) {
         Some(Phase::Committed) => Err(match admission::check_fence(nodes.data(STORAGE_VERSION)) {
-            Ok(()) => Report::new(Outcome::TakenOver, "the original has been taken over already").into(),
+            Ok(()) => Report::new(Outcome::TakenOver, "the original has already been taken over").into(),
             Err(reason) => Obstacle::lasting(reason).into(),
         }),
         None if has_own_apps(nodes) => Err(Obstacle::lasting(format!(
@@ -153,7 +153,7 @@ pub fn prepare(nodes: &Nodes, import: &Import) -> Result<Plan, Stop> {
     writer.put(divide(IMPORT_NODE, &encode(import)));
     writer.set_guard(phase(Phase::Prepared), Vec::new());
     let message = format!(
-        "the import of {} is prepared; stop every original now, the standbys first",
+        "the import of {} is prepared; now stop every instance of the original Marathon, the standbys first",
         count(import.tree.apps.len(), "app")
     );
     Ok(Plan {
@@ -177,7 +177,7 @@ pub fn commit(nodes: &Nodes, now: Timestamp) -> Result<Plan, Stop> {
     require_vacancy(nodes)?;
     let state = import.state(read_instances(&import, nodes, now)?, now);
     let message = format!(
-        "the original is fenced; start MesosCloud's Marathon, which goes on with {} and {}",
+        "the original is fenced; start MesosCloud's Marathon, which continues with {} and {}",
         count(state.apps.len(), "app"),
         count(state.tasks.values().count(), "task")
     );
@@ -207,7 +207,7 @@ fn require_vacancy(nodes: &Nodes) -> Result<(), Stop> {
     }
     let obstacle = |address| {
         Obstacle::transient(format!(
-            "the Marathon at {address} still stands for election; stop it"
+            "the Marathon at {address} is still a candidate for leader; stop it"
         ))
     };
     Err(Stop {
@@ -234,10 +234,10 @@ fn hold_vacancy(writer: &mut Writer<'_>, nodes: &Nodes) -> Vec<Operation> {
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 #[command(rename_all = "snake_case")]
 pub struct Revert {
-    /// Only say what would happen. MesosCloud's Marathon may run meanwhile
+    /// Only print what would happen. MesosCloud's Marathon can keep running
     #[arg(long)]
     pub dry_run: bool,
-    /// Go back even if that undoes changes of apps and groups
+    /// Revert even if that undoes changes to apps and groups
     #[arg(long)]
     pub discard_changes: bool,
 }
@@ -249,7 +249,7 @@ pub fn revert(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Plan, Stop
     let mut operations = Vec::new();
     match mark(nodes)? {
         None if is_fenced || has_own_apps(nodes) => {
-            let reason = "ZooKeeper has no record of a takeover, so there is no way back; move the apps to a new original instead";
+            let reason = "ZooKeeper has no record of a takeover, so there is nothing to revert to; move the apps to a new original instead";
             return Err(Obstacle::lasting(reason).into());
         }
         None => return Err(report.into()),
@@ -281,11 +281,12 @@ fn consequences(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Report, 
         version => version.is_some(),
     };
     let import = stored_import(nodes).filter(is_intact).ok_or_else(|| {
-        Obstacle::lasting("the original's data has been deleted, so there is no way back; move the apps to a new original instead")
+        Obstacle::lasting("the original's data has been deleted, so the takeover cannot be reverted; move the apps to a new original instead")
     })?;
     let (present, unreadable) = changes::own_state(nodes);
     if nodes.0.contains_key(OWN_DIRECTORY) && present.framework.as_ref() != Some(&import.framework) {
-        let reason = "the original's framework has been torn down, so there is no way back; move the apps to a new original instead";
+        let reason = "the original's framework has been torn down, so the takeover cannot be reverted; move the apps to a new original \
+             instead";
         return Err(Obstacle::lasting(reason).into());
     }
     let known = read_instances(&import, nodes, now)?;
@@ -300,14 +301,14 @@ fn consequences(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Report, 
     let (outcome, message) = if !changes.is_empty() && !flags.discard_changes {
         (
             Outcome::Unconfirmed,
-            format!("the way back {cost}; confirm that with --discard_changes"),
+            format!("reverting {cost}; confirm that with --discard_changes"),
         )
     } else if flags.dry_run {
-        (Outcome::Ready, format!("the way back {cost}"))
+        (Outcome::Ready, format!("reverting {cost}"))
     } else {
         (
             Outcome::Reverted,
-            format!("the fence is gone; start the original, which {cost}"),
+            format!("the fence was removed; start the original, which {cost}"),
         )
     };
     let report = Report {

@@ -54,7 +54,8 @@ impl<'a> Survey<'a> {
     pub async fn read(&self, nodes: &Nodes) -> Result<Import, Stop> {
         let leader = &candidates(nodes).into_iter().next().ok_or_else(|| {
             Obstacle::transient(
-                "no original stands for election below the path of --zk; start it, because its API is needed",
+                "no original Marathon is a candidate for leader below the path of --zk; start the original, because the takeover needs its \
+                 API",
             )
         })?;
         let get = async |path| Ok::<_, Obstacle>(self.get(leader, path).await?.unwrap_or_default());
@@ -113,7 +114,7 @@ impl<'a> Survey<'a> {
             (StatusCode::NOT_FOUND, _) => Ok(None),
             (status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN), _) => {
                 Err(Obstacle::lasting(format!(
-                    "the original at {leader} responds with {status}; give its user and password with --http_credentials"
+                    "the original at {leader} responds with {status}; pass its user name and password with --http_credentials"
                 )))
             }
             (status, _) => Err(failed(format!("it responds with {status}"))),
@@ -123,11 +124,11 @@ impl<'a> Survey<'a> {
     /// The master would reject MesosCloud's Marathon if it had another principal than the framework.
     async fn check_principal(&self, framework: &str) -> Result<(), Obstacle> {
         let failed =
-            |error: String| Obstacle::transient(format!("cannot ask the Mesos master: {error}; try again"));
+            |error: String| Obstacle::transient(format!("cannot query the Mesos master: {error}; try again"));
         let master = self
             .leading_master()
             .await
-            .ok_or_else(|| failed("none leads".to_owned()))?;
+            .ok_or_else(|| failed("there is no leader".to_owned()))?;
         let own = self.settings.mesos_principal.as_deref();
         let secret = self.settings.mesos_secret().map_err(Obstacle::lasting)?;
         let login = own
@@ -154,7 +155,7 @@ impl<'a> Survey<'a> {
         match frameworks.as_ref().map(|all| all.info(framework)) {
             Some(Some(info)) if info.principal.as_deref() == own => Ok(()),
             Some(Some(info)) => Err(Obstacle::lasting(format!(
-                "the original has registered with {}, this Marathon has {}, and Mesos allows no change; use the original's \
+                "the original has registered with {}, but this Marathon has {}, and Mesos does not allow changing it; use the original's \
                  --mesos_authentication_principal",
                 named(info.principal.as_deref()),
                 named(own)
@@ -165,7 +166,7 @@ impl<'a> Survey<'a> {
                 named(own)
             ))),
             None => Err(Obstacle::lasting(format!(
-                "the Mesos master {master} responds to GET_FRAMEWORKS with {status}; check that --master names the leading one, and \
+                "the Mesos master {master} responds to GET_FRAMEWORKS with {status}; check that --master names the leading master, and \
                  that it accepts --mesos_authentication_principal and its secret over HTTP"
             ))),
         }
@@ -201,8 +202,9 @@ impl<'a> Survey<'a> {
             let body = Limited::new(response.into_body(), MAX_RESPONSE_BYTES)
                 .collect()
                 .await;
-            let body = body
-                .map_err(|error| format!("{error}, in a response of at most {MAX_RESPONSE_BYTES} bytes"))?;
+            let body = body.map_err(|error| {
+                format!("{error} (a response can have at most {MAX_RESPONSE_BYTES} bytes)")
+            })?;
             Ok::<_, Box<dyn std::error::Error>>((status, body.to_bytes()))
         };
         let result = timeout(RESPONSE_TIMEOUT, exchange).await;
@@ -216,7 +218,7 @@ fn setting_obstacles(settings: &Settings, original: &Original) -> Vec<Obstacle> 
     let role = original.role.as_deref().unwrap_or(ANY_ROLE);
     let other_role = (settings.mesos_role != role).then(|| {
         Obstacle::lasting(format!(
-            "the original has the role {role}, and this Marathon has {}; use the original's --mesos_role",
+            "the original has the role {role}, but this Marathon has {}; use the original's --mesos_role",
             settings.mesos_role
         ))
     });

@@ -20,8 +20,8 @@ const call = async (method, path, body) => {
   }
   if (answer.ok) return value;
   const reason = [502, 503, 504].includes(answer.status)
-    ? "no Marathon leads at the moment"
-    : `Marathon answers ${answer.status} ${answer.statusText}`;
+    ? "there is no leading Marathon at the moment"
+    : `Marathon responded with ${answer.status} ${answer.statusText}`;
   throw Object.assign(new Error(value?.message || reason), {
     status: answer.status,
     details: value?.details,

@@ -178,7 +178,7 @@ const appPage = (listed, view) => {
         : element(
             "li.empty.dim",
             {},
-            !details ? "Reading …" : app.instances ? "No task is running at the moment." : "The app is suspended: it has no tasks.",
+            !details ? "Loading …" : app.instances ? "No task is running at the moment." : "The app is suspended: it has no tasks.",
           ),
     ),
     element("h2", { id: "definition" }, "Definition"),

@@ -63,7 +63,7 @@ const deploymentRow = deployment =>
         {},
         element("span.status.info", {}, deed(deployment)),
         " ",
-        element("span.dim", {}, `step ${deployment.currentStep} of ${deployment.totalSteps}, began `, ago(deployment.version)),
+        element("span.dim", {}, `step ${deployment.currentStep} of ${deployment.totalSteps}, started `, ago(deployment.version)),
       ),
       element(
         "div.actions",
@@ -80,7 +80,7 @@ const deploymentList = deployments =>
   element(
     "section",
     { id: "deployments" },
-    element("h2", {}, "Deployments under way"),
+    element("h2", {}, "Deployments in progress"),
     element("ul.card", {}, deployments.map(deploymentRow)),
   );
 
@@ -98,7 +98,7 @@ const path = id =>
 
 const deploymentsPage = () => [
   path("/"),
-  deploymentList(state.deployments) || element("p.card.empty", {}, "No deployment is under way."),
+  deploymentList(state.deployments) || element("p.card.empty", {}, "No deployment is in progress."),
 ];
 
 /** The apps of a group that the search finds. */

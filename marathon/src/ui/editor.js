@@ -104,7 +104,7 @@ const edit = (app, group) => {
     try {
       definition = JSON.parse(text.value);
     } catch (error) {
-      problem.textContent = `This is not JSON yet: ${error.message}`;
+      problem.textContent = `This is not valid JSON: ${error.message}`;
     }
     for (const { path, field } of fields) {
       field.disabled = !definition;
@@ -165,7 +165,7 @@ const edit = (app, group) => {
         return go(id);
       }
       if (definition.id && definition.id !== app.id)
-        throw wrongInput(`An app keeps its id, ${app.id}. Create another app instead.`);
+        throw wrongInput(`The id ${app.id} cannot be changed. Create another app instead.`);
       // The whole definition, so that what was removed from the text is removed from the app.
       return call("PUT", `apps/${pathOf(app.id)}?partialUpdate=false${force}`, definition);
     },

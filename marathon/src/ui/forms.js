@@ -27,7 +27,7 @@ const openForm = ({ title, content, action, style = "primary", dialog: kind = "d
         ...(explain?.(error) ?? [error.status || error.isInput ? error.message : "Marathon cannot be reached: try again"]),
       );
       if (error.deployments?.length) {
-        refusal.replaceChildren("A deployment is still changing this. You can wait for its end, or stop it.");
+        refusal.replaceChildren("A deployment is still changing this. You can wait for it to finish, or stop it.");
         force = "&force=true";
         submit.textContent = `Stop it and ${action[0].toLowerCase()}${action.slice(1)}`;
       }
@@ -59,7 +59,7 @@ const scale = app => {
     send: force => {
       const instances = count.querySelector("input").valueAsNumber;
       if (!(Number.isInteger(instances) && instances >= 0))
-        throw wrongInput("The number of instances is a whole number, 0 or more.");
+        throw wrongInput("The number of instances must be a whole number, 0 or more.");
       return change(app, force, { instances });
     },
   });
@@ -72,7 +72,7 @@ const restart = app =>
     content: element(
       "p",
       {},
-      `New tasks take the place of ${plural(app.instances, "task")}, as the app's upgrade strategy says.`,
+      `New tasks will replace ${plural(app.instances, "task")}, following the app's upgrade strategy.`,
     ),
     send: force => call("POST", `apps/${pathOf(app.id)}/restart?${force}`),
   });
@@ -107,11 +107,11 @@ const remove = (id, apps) => {
         "p",
         {},
         isGroup
-          ? `These apps are deleted, with ${plural(tasks, "running task")}:`
-          : `The app is deleted, with ${plural(tasks, "running task")}.`,
+          ? `These apps will be deleted, with ${plural(tasks, "running task")}:`
+          : `The app will be deleted, with ${plural(tasks, "running task")}.`,
       ),
       isGroup && names,
-      apps.some(app => app.residency) && element("p", {}, "All data in persistent volumes are destroyed."),
+      apps.some(app => app.residency) && element("p", {}, "All data in persistent volumes will be destroyed."),
       element("p", {}, "This cannot be undone."),
     ],
     send: async force => {
@@ -128,7 +128,7 @@ const rollBack = deployment =>
     content: element(
       "p",
       {},
-      `${listed(deployment.affectedApps ?? [], 9)}: the apps become as they were before. Apps that are new are deleted.`,
+      `${listed(deployment.affectedApps ?? [], 9)}: the apps return to their previous definitions. New apps are deleted.`,
     ),
     send: () => call("DELETE", `deployments/${deployment.id}`),
   });

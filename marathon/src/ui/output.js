@@ -17,7 +17,7 @@ const showOutput = task => {
     });
   const read = async query => {
     const answer = await fetch(`${plain.href}${query}`, { cache: "no-store", signal: AbortSignal.timeout(20e3) });
-    if (!answer.ok) throw new Error((await answer.json().catch(() => null))?.message ?? `Marathon answers ${answer.status}`);
+    if (!answer.ok) throw new Error((await answer.json().catch(() => null))?.message ?? `Marathon responded with ${answer.status}`);
     return { from: Number(answer.headers.get("x-offset")), bytes: new Uint8Array(await answer.arrayBuffer()) };
   };
   /** Shows a file from its end on, until another one is chosen. */
@@ -26,7 +26,7 @@ const showOutput = task => {
     for (const tab of tabs) tab.setAttribute("aria-pressed", tab.textContent === file);
     plain.href = `output/${encodeURIComponent(task)}/${file}`;
     text.replaceChildren();
-    note.textContent = "Reading …";
+    note.textContent = "Loading …";
     let query = "";
     while (dialog.isConnected && file === chosen) {
       let isFull = false;
@@ -48,7 +48,7 @@ const showOutput = task => {
         if (isAtEnd) text.scrollTop = text.scrollHeight;
         query = `?offset=${end}`;
         earlier.hidden = start === 0;
-        note.textContent = end ? "New output appears here as it comes." : `The task has printed nothing to ${file} yet.`;
+        note.textContent = end ? "New output appears here as it arrives." : `The task has printed nothing to ${file} yet.`;
         isFull = bytes.length >= FULL;
       } catch (error) {
         note.textContent = `Cannot read ${file}: ${error.message}`;

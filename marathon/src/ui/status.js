@@ -16,9 +16,9 @@ const statusOf = app => {
 
 /** What is wrong with offers that were not used. */
 const REASONS = {
-  UnfulfilledRole: () => "for another role",
+  UnfulfilledRole: () => "the resources are for another role",
   UnfulfilledConstraint: () => "the app's constraints are not met",
-  NoCorrespondingReservationFound: () => "without the app's reservation",
+  NoCorrespondingReservationFound: () => "the app's reservation is missing",
   AgentMaintenance: () => "the agent is in maintenance",
   InsufficientCpus: app => `fewer than ${app.cpus} CPUs`,
   InsufficientMemory: app => `less than ${size(app.mem)} of memory`,
@@ -41,7 +41,7 @@ const reasonsToWait = (app, { delay, processedOffersSummary: offers }) => {
   const sentences = reasons
     .filter(reason => reason.declined > 0)
     .map(({ reason, declined }) => `${declined} of ${plural(total, "recent offer")}: ${REASONS[reason]?.(app) ?? reason}.`);
-  return ["Waiting for an offer that fits", sentences.length ? sentences : ["Mesos has not offered enough resources yet."]];
+  return ["Waiting for a matching offer", sentences.length ? sentences : ["Mesos has not offered enough resources yet."]];
 };
 
 const VERBS = {
@@ -61,4 +61,4 @@ const deed = deployment => {
 const unreadyResults = deployment =>
   (deployment.currentActions ?? []).flatMap(action => action.readinessCheckResults ?? []).filter(result => !result.ready);
 const describeUnready = ({ name, lastResponse }) =>
-  `The readiness check ${name} ${lastResponse ? `got the status ${lastResponse.status}` : "has not got a response"}`;
+  `The readiness check ${name} ${lastResponse ? `got the status ${lastResponse.status}` : "has not received a response"}`;

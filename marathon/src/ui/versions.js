@@ -4,7 +4,7 @@
 /** Lists the versions of an app, shows the chosen one, and rolls the app back to it. */
 const showVersions = app => {
   const list = element("select", { size: 6, autofocus: true });
-  const preview = element("div.preview", { role: "status" }, "Reading …");
+  const preview = element("div.preview", { role: "status" }, "Loading …");
   const path = `apps/${pathOf(app.id)}/versions`;
   // Nobody should roll back to a version that they have not seen.
   let shown = null;
@@ -13,7 +13,7 @@ const showVersions = app => {
   const showChosen = async () => {
     const version = list.value;
     shown = null;
-    preview.replaceChildren("Reading …");
+    preview.replaceChildren("Loading …");
     const definition = await call("GET", `${path}/${encodeURI(version)}`);
     if (version !== list.value) return;
     shown = version;

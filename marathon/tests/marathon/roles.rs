@@ -36,14 +36,14 @@ async fn a_framework_gets_roles_without_losing_a_task_and_a_refused_one_holds_ba
         json!([])
     );
     succeed(&first, "POST", "/v2/apps", app("/other/a", json!("other"))).await;
-    wait_for_reason(&first, "the Mesos master refuses the role other").await;
+    wait_for_reason(&first, "the Mesos master rejects the role other").await;
     let of_group = first.start_app(&app("/dev/a", json!("dev"))).await;
     first.program.send_signal("TERM");
     first.program.wait();
 
     let second = site.start_at(free_port(), &[("MARATHON_MESOS_ROLE", "prod")]);
     second.wait_until_ready().await;
-    wait_for_reason(&second, "the Mesos master refuses the role other").await;
+    wait_for_reason(&second, "the Mesos master rejects the role other").await;
     let new = second.start_app(&app("/new", Value::Null)).await;
     let known = master.framework(&framework).await.unwrap();
     assert_eq!(known["roles"], json!(["prod", "*", "dev"]));

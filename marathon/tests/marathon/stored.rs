@@ -167,7 +167,7 @@ async fn the_data_of_a_newer_release_is_left_alone() {
     site.client.create(&marker, b"2", &options).await.unwrap();
     let mut newcomer = site.start();
     assert_eq!(newcomer.program.wait(), Some(1));
-    assert!(!newcomer.program.log().contains("standing for election"));
+    assert!(!newcomer.program.log().contains("joined the election"));
     leader.program.send_signal("TERM");
     assert_eq!(standby.program.wait(), Some(1));
     for marathon in [newcomer, standby] {

@@ -106,7 +106,7 @@ impl Deployment {
         let (original, target) = draft.into_difference();
         if json_size(&(&original, &target), MAX_CHANGED_BYTES) > MAX_CHANGED_BYTES {
             let error = format!(
-                "the old and new definitions of the apps that change have more than {} MiB. Change fewer apps at once",
+                "the old and new definitions of the changed apps exceed {} MiB. Change fewer apps at once",
                 MAX_CHANGED_BYTES >> 20
             );
             return Err(ValidationError::invalid("/", &error));

@@ -241,7 +241,7 @@ fn check_new_id(id: &str) -> Result<(), ValidationError> {
     id::check_new(id)?;
     let depth = id.matches('/').count();
     if depth > MAX_DEPTH {
-        let error = format!("is {depth} levels deep, and {MAX_DEPTH} are allowed");
+        let error = format!("is {depth} levels deep, but at most {MAX_DEPTH} are allowed");
         return Err(ValidationError::invalid("/id", &error));
     }
     Ok(())
@@ -250,7 +250,8 @@ fn check_new_id(id: &str) -> Result<(), ValidationError> {
 fn check_size(app: &App) -> Result<(), ValidationError> {
     if json_size(app, MAX_DEFINITION) > MAX_DEFINITION {
         let (id, size) = (&app.id, json_size(app, usize::MAX));
-        let error = format!("the definition of {id} has {size} bytes, and {MAX_DEFINITION} are allowed");
+        let error =
+            format!("the definition of {id} has {size} bytes, but at most {MAX_DEFINITION} are allowed");
         return Err(ValidationError::invalid("/", &error));
     }
     Ok(())

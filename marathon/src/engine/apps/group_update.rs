@@ -23,7 +23,7 @@ impl Draft<'_> {
     /// nothing outside the group is changed.
     pub fn update_group(&mut self, id: &str, update: &Value) -> Result<(), ValidationError> {
         if !update["version"].is_null() {
-            let error = "can only be given for the group that the request is about";
+            let error = "can only be set on the top group of the request";
             return Err(ValidationError::invalid("/version", error));
         }
         self.put_group(id)?;

@@ -24,7 +24,7 @@ impl State {
             Event::Update { update } => self.update_task(update.status),
             Event::Error { error } if error.is_removal() => {
                 tracing::warn!(
-                    "the framework and its tasks have been ended: registering a new one, and starting the apps again"
+                    "Mesos has removed the framework and its tasks: registering a new framework, and starting the apps again"
                 );
                 self.framework = None;
                 self.effects.changed.insert(Key::Framework);

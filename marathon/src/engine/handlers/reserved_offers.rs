@@ -95,13 +95,13 @@ impl State {
         if !is_own || !self.apps.get(&key.app).is_some_and(|app| fits(app)) {
             if self.unknown_reservations.insert(key.clone()) {
                 tracing::warn!(
-                    "leaving the volumes {names} of the role {role} alone: there is no record of them"
+                    "ignoring the volumes {names} of the role {role}: Marathon has no record of them"
                 );
             }
             return;
         }
         tracing::info!(
-            "the app {} adopts the volumes {names}, of which there was no record",
+            "the app {} adopts the volumes {names}, of which Marathon had no record",
             key.app
         );
         if !is_expected {

@@ -77,7 +77,7 @@ impl State {
             Some(_) => format!("Group '{id}' does not exist in version {version}"),
             None => format!(
                 "Group '{id}' is not available in version {version}. Marathon keeps the last {MAX_VERSIONS} versions of a group, at most \
-                 {MAX_CHANGES} changes or {} MiB in all, and none that a release without the rollback of groups has made",
+                 {MAX_CHANGES} changes or {} MiB in all, and none from a release that did not support group rollbacks",
                 MAX_BYTES >> 20
             ),
         };

@@ -54,7 +54,7 @@ impl State {
             self.wants_offers.insert(task.app.clone());
         }
         if absence == Absence::Expunged {
-            tracing::info!("forgetting the task {}, whose agent is unreachable", task.id);
+            tracing::info!("expunging the task {}, whose agent is unreachable", task.id);
             self.tasks.remove(&task.id);
         } else {
             self.tasks.insert(task);

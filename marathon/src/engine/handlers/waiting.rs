@@ -55,7 +55,7 @@ impl State {
     /// Why no offer is of any use to an app.
     pub(in crate::engine) fn obstacle(&self, app: &App) -> Option<String> {
         let refusal = self.refused_roles.get(&app.role);
-        let refusal = refusal.map(|error| format!("the Mesos master refuses the role {}: {error}", app.role));
+        let refusal = refusal.map(|error| format!("the Mesos master rejects the role {}: {error}", app.role));
         refusal.or_else(|| self.secrets.of(app).err())
     }
 

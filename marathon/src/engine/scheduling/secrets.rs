@@ -91,7 +91,7 @@ impl Secrets {
             let value = self.value(app, name)?;
             if !value.is_text {
                 return Err(format!(
-                    "the secret {} is not text, so it can only be a file",
+                    "the secret {} is not text, so it can only be used as a file",
                     excerpt(name)
                 ));
             }
@@ -105,8 +105,8 @@ impl Secrets {
         let files = secrets.files.iter().map(|(_, value)| value.format.len());
         if variables.chain(files).sum::<usize>() > MAX_TASK_SECRET_BYTES {
             return Err(format!(
-                "the secrets of a task can have {MAX_TASK_SECRET_BYTES} bytes together, and a byte of a file that is not printable counts \
-                 four times"
+                "the secrets of a task can have at most {MAX_TASK_SECRET_BYTES} bytes in total, and each non-printable byte in a file \
+                 counts as four"
             ));
         }
         Ok(secrets)

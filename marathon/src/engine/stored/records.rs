@@ -125,8 +125,12 @@ impl State {
 
     /// Restores a part of the state from its record. After an error, the state is as before.
     pub fn restore(&mut self, name: &str, record: &[u8]) -> Result<(), String> {
-        let key = Key::from_name(name).ok_or("it belongs to nothing that is known")?;
-        let belongs_to = |found: Key| (found == key).then_some(()).ok_or("it does not match its name");
+        let key = Key::from_name(name).ok_or("its name is not that of any known kind of record")?;
+        let belongs_to = |found: Key| {
+            (found == key)
+                .then_some(())
+                .ok_or("its content does not match its name")
+        };
         match key {
             Key::Framework => self.framework = Some(decode(record)?),
             Key::App(_) => {

@@ -20,9 +20,11 @@ impl State {
         };
         let consequence = match &key {
             Key::App(id) | Key::Tasks(id) => {
-                format!("the app {id} is set aside, and its tasks run on until it is replaced or deleted")
+                format!(
+                    "the app {id} is set aside, and its tasks keep running until it is replaced or deleted"
+                )
             }
-            Key::Group(id) => format!("the group {id} has no dependencies until it is given some"),
+            Key::Group(id) => format!("the group {id} has no dependencies until they are set again"),
             Key::Deployment(version) => {
                 format!("the apps with the version {version} keep their tasks until they are changed")
             }
@@ -30,7 +32,7 @@ impl State {
                 self.effects.changed.insert(key);
                 return "it is removed".to_owned();
             }
-            Key::Framework => "Marathon does not know which framework it was".to_owned(),
+            Key::Framework => "Marathon does not know its framework id".to_owned(),
         };
         self.unreadable.insert(key, error);
         consequence

@@ -57,7 +57,7 @@ impl Prober {
         let result = self.slots.run(&app, || attempt(probe)).await;
         let displaced = || {
             Err(ProbeError::Local(
-                "it took long, and others were waiting".to_owned(),
+                "it was cancelled because it was slow and other checks were waiting".to_owned(),
             ))
         };
         match result.unwrap_or_else(displaced) {
@@ -98,9 +98,7 @@ async fn attempt(probe: &Probe) -> Result<Outcome, ProbeError> {
         // Without a free descriptor, a resolver may claim that it does not know the name.
         Ok(Err(error)) => return Err(classify(&TcpSocket::new_v4().err().unwrap_or(error), &authority)),
         Err(_) => {
-            return Err(ProbeError::Local(format!(
-                "the resolver does not respond for {host}"
-            )));
+            return Err(ProbeError::Local(format!("the DNS lookup of {host} timed out")));
         }
     };
     let exchange = async {

@@ -44,12 +44,17 @@ async fn every_task_keeps_its_process(version: &str) {
 
     let mut command = site.start_takeover(&[], &[]);
     eventually("it says when to stop the originals", seconds(30), async || {
-        command.log().contains("stop every original").then_some(())
+        command
+            .log()
+            .contains("stop every instance of the original")
+            .then_some(())
     })
     .await;
     let (code, log) = ended(site.start()).await;
     assert!(
-        code == Some(1) && log.contains("takeover that is not complete") && !log.contains("standing"),
+        code == Some(1)
+            && log.contains("takeover that is not complete")
+            && !log.contains("joined the election"),
         "{log}"
     );
     stop(standby).await;
