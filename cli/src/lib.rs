@@ -45,7 +45,7 @@ enum Command {
     Status(status::Status),
     /// Prints the name and address of the leading Mesos master.
     #[command(
-        after_help = "Fields of `-o json`: name, address, and since: when the operator first saw it lead"
+        after_help = "Fields of `-o json`: name, address, and since (when the operator first saw this master as the leader)"
     )]
     Leader(Output),
     /// Lists all apps of the cloud's Marathon, including those without a MarathonApp.
@@ -61,46 +61,48 @@ enum Command {
     Logs(logs::Logs),
     /// Drains a node: removes the slaves of all clouds one at a time, and waits until their tasks run elsewhere.
     Drain(drain::Drain),
-    /// Makes the operator leave the cloud as it is: it reports the state, but changes nothing.
+    /// Pauses reconciliation: the operator still reports the cloud's state, but changes nothing.
     Pause,
-    /// Ends a pause. If the annotation of the pause is in a repository, remove it there too.
+    /// Resumes reconciliation. If the pause annotation is in your Git repository, remove it there too.
     Resume,
-    /// Updates the pods of a cloud to the operator's release, if the operator offers that. Slaves are only updated with --slaves.
+    /// Updates the pods of a cloud to the operator's release, if an update is available. Slaves are only updated with --slaves.
     Update(control::Update),
-    /// Prints the apps of a Marathon, or those in files, as MarathonApps to keep in a repository. With --marathon and --from, --cloud names
-    /// the cloud that will run the apps; it need not exist yet.
+    /// Prints the apps of a Marathon, or those in files, as MarathonApps to keep in Git. With --marathon or --from, --cloud names the cloud
+    /// that will run the apps; it need not exist yet.
     Export(export::Export),
     /// Converts the apps of a Marathon, or those in files, to Deployments and Services, with a comment on everything that has no equivalent.
     Convert(convert::Convert),
-    /// Prints a MesosCloud that fits the cluster, with its Namespace if that is new, to be kept in a repository. It only reads the cluster. In place of the
-    /// namespace `default`, the cloud gets `mesoscloud`, unless --namespace names it.
+    /// Prints a MesosCloud that fits the cluster, and its Namespace if that does not exist yet. It changes nothing in the cluster. If the
+    /// context's namespace is `default` and --namespace is not given, the cloud is placed in `mesoscloud`.
     Create(create::Create),
-    /// Checks whether the cluster suits a cloud, and what its cloud lacks, with a remedy for each problem. It only reads; `verify` tests.
+    /// Checks whether the cluster can run a cloud, and whether an existing cloud has problems, with a remedy for each. It changes nothing;
+    /// to test a cloud with a real app, use `verify`.
     Check(check::Check),
-    /// Tests a running cloud: every member, every proxy, and an app, which it creates and deletes. Fails if one of them does not work.
-    /// `check` only reads.
+    /// Tests a running cloud: every member, every proxy, and a test app, which it creates and deletes. Fails if any of them does not work.
+    /// For a read-only check, use `check`.
     Verify(verify::Verify),
     /// Installs the operator, or upgrades it to this release. Clouds are not changed.
     Install(Install),
     /// Uninstalls the operator. Clouds keep running, unless --delete-clouds deletes them too.
     Uninstall(uninstall::Uninstall),
-    /// Saves everything of a cloud that cannot be made again to one file, while the cloud runs: its apps, its state and its objects.
+    /// Saves a running cloud to one archive: its apps, its state in ZooKeeper and its Kubernetes objects.
     Backup(Backup),
-    /// Lists the archives of the cloud's spec.backup.
+    /// Lists the archives at the destination in the cloud's spec.backup.
     Backups(backups::List),
-    /// Restores what `backup` has saved, also into a new cloud: --namespace and --cloud can name another one. It first prints what will
-    /// change, and saves what is there.
+    /// Restores an archive written by `backup`. Use --namespace and --cloud to restore into another cloud, even a new one. It first prints
+    /// what will change, and saves the current state.
     Restore(restore::Restore),
-    /// Ends a former framework of Marathon with all its tasks, after Marathon has lost its state and there is no backup.
+    /// Tears down a former Marathon framework and stops all its tasks. Use it if Marathon has lost its state and there is no backup.
     Teardown(teardown::Teardown),
     /// Reads the claim of spec.backup, inside a pod.
     #[command(hide = true, subcommand)]
     Volume(volume::Volume),
     /// Writes an archive for a bug report: the cloud's objects, events, logs and state, without Secrets.
     Report(report::Report),
-    /// Serves a web page on this machine with the namespace's clouds, their apps and recent events, and links to Mesos' and Marathon's pages.
+    /// Serves a web page on this machine that shows the namespace's clouds, their apps and recent events, and links to the web UIs of Mesos
+    /// and Marathon.
     Ui {
-        /// Shows the clouds of all namespaces.
+        /// Shows the clouds in all namespaces.
         #[arg(short = 'A', long)]
         all_namespaces: bool,
     },
@@ -110,7 +112,7 @@ enum Command {
 }
 
 /// Why `install` and `uninstall` accept neither a namespace nor a cloud.
-const OPERATOR_OF_ALL: &str = "the operator always has its own namespace";
+const OPERATOR_OF_ALL: &str = "the operator is always installed in its own namespace";
 
 /// Runs the command that the arguments of the process name.
 #[tokio::main(flavor = "current_thread")]
@@ -141,7 +143,7 @@ async fn run(cli: Cli) -> Result<()> {
         Command::Apps(output) => apps::print(&find().await?, output).await,
         Command::Restart { app } => apps::restart(&find().await?, &app).await,
         Command::Drain(drain) => {
-            selection.refuse_cloud("a node has slaves of all clouds")?;
+            selection.refuse_cloud("draining a node affects the slaves of all clouds")?;
             drain.run(&selection.client().await?).await
         }
         Command::Pause => control::pause(&find().await?).await,

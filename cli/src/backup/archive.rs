@@ -157,19 +157,20 @@ impl Archive {
             let is_first = entry.path().is_ok_and(|path| path.as_os_str() == MANIFEST);
             is_first.then(|| serde_json::from_reader::<_, Value>(entry.take(MAX_TEXT_BYTES)).ok())?
         });
-        let manifest = manifest
-            .with_context(|| format!("{name} is not an archive of `kubectl mesos backup`, or is cut off"))?;
+        let manifest = manifest.with_context(|| {
+            format!("{name} is not an archive written by `kubectl mesos backup`, or is truncated")
+        })?;
         let format = manifest["format"].as_u64().unwrap_or_default();
         ensure!(
             format <= FORMAT,
-            "{name} was written by a newer release, {}: restore it with that one",
+            "{name} was written by a newer release, {}: restore it with that release",
             manifest["release"].as_str().unwrap_or_default()
         );
-        let damaged = || format!("{name} is damaged or cut off, so nothing was restored");
+        let damaged = || format!("{name} is damaged or truncated, so nothing was restored");
         let temporary = temp_dir();
         let no_room = || {
             let folder = temporary.display();
-            format!("{folder} has no room for what is in {name}: name another folder in the variable TMPDIR")
+            format!("{folder} has no room for the contents of {name}: set TMPDIR to another directory")
         };
         let nodes = tempfile::tempfile_in(&temporary).with_context(no_room)?;
         let extracted = extract(entries, &nodes).await;
@@ -183,7 +184,7 @@ impl Archive {
             let manifest: Manifest = serde_json::from_value(manifest)?;
             // A sum of the whole archive is at its end.
             io::copy(&mut files.into_inner(), &mut io::sink())?;
-            ensure!(sums == manifest.sha256, "its content is not what was written");
+            ensure!(sums == manifest.sha256, "its checksums do not match its contents");
             let objects = documents(str::from_utf8(&objects)?)?;
             let archive = Self {
                 manifest,
@@ -191,7 +192,9 @@ impl Archive {
                 nodes,
             };
             for node in archive.nodes()? {
-                node?.content().context("a node is not readable")?;
+                node?
+                    .content()
+                    .context("a ZooKeeper node in the archive is unreadable")?;
             }
             Ok(archive)
         };
@@ -227,7 +230,7 @@ async fn extract(
         let sum = match name.as_str() {
             OBJECTS => copy(entry.take(MAX_TEXT_BYTES), &mut objects).await?,
             NODES => copy(entry, nodes).await?,
-            _ => bail!("{name} does not belong there"),
+            _ => bail!("it contains the unexpected file {name}"),
         };
         sums.insert(name, sum);
     }

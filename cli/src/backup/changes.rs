@@ -136,7 +136,7 @@ impl Changes {
             let Some(version) = self.written.get(&node.path) else {
                 continue;
             };
-            let (acl, data) = node.content().context("a node is not readable")?;
+            let (acl, data) = node.content().context("a ZooKeeper node is unreadable")?;
             let is_later = self.folders.contains(&node.path) && acl != open();
             if version.is_some() {
                 batch.add(&node.path, Request::SetData(data, *version)).await?;
@@ -219,7 +219,7 @@ impl<'a> Batch<'a> {
                 Ok(()) => {}
                 // Somebody else has deleted it, or uses it.
                 Err(Error::NoNode | Error::NotEmpty) if matches!(request, Request::Delete(_)) => {}
-                Err(Error::NoAuth) => bail!("ZooKeeper does not let this login change {path}"),
+                Err(Error::NoAuth) => bail!("ZooKeeper does not allow these credentials to change {path}"),
                 Err(error) => return Err(error).context(format!("{path} in ZooKeeper cannot be written")),
             }
         }

@@ -75,7 +75,7 @@ impl Inventory {
             if names.is_empty() || !node.has_data() {
                 continue;
             }
-            let (_, data) = node.content().context("a node is not readable")?;
+            let (_, data) = node.content().context("a ZooKeeper node is unreadable")?;
             match names[..] {
                 ["mesoscloud", "framework"] => inventory.framework = record::decode(&data).ok(),
                 ["mesoscloud", directory @ ("apps" | "tasks"), name] => {

@@ -42,7 +42,7 @@ pub fn path(cloud: &MesosCloud) -> &str {
 pub async fn require_end(cloud: &Cloud) -> Result<()> {
     if let Some(candidate) = candidate(cloud).await? {
         bail!(
-            "a Marathon of this estate is running ({candidate} in ZooKeeper): stop all of them, restore, and start them again"
+            "a Marathon of the external cluster is running ({candidate} in ZooKeeper): stop all of them, restore, and start them again"
         );
     }
     Ok(())
@@ -54,7 +54,10 @@ async fn await_pause(cloud: &Cloud) -> Result<()> {
         let cloud = get(cloud).await?;
         let mut conditions = cloud.object.status.iter().flat_map(|status| &status.conditions);
         let is_paused = conditions.any(|known| known.reason == reason::PAUSED);
-        ensure!(is_paused, "the operator does not pause the cloud: does it run?");
+        ensure!(
+            is_paused,
+            "the operator has not paused the cloud: check that the operator is running"
+        );
         Ok(())
     })
     .await
@@ -69,13 +72,13 @@ pub async fn stop(cloud: &Cloud) -> Result<()> {
         if let Some(pod) = cloud.api::<Pod>().list(&selected).await?.items.first() {
             let node = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref());
             bail!(
-                "the pod {} does not end. If its node {} is lost, delete that node",
+                "the pod {} has not terminated. If its node {} is lost, delete that node",
                 pod.name_any(),
                 node.unwrap_or_default()
             );
         }
         match candidate(cloud).await? {
-            Some(node) => bail!("a Marathon still stands for election ({node} in ZooKeeper): stop it"),
+            Some(node) => bail!("a Marathon is still a candidate for leader ({node} in ZooKeeper): stop it"),
             None => Ok(()),
         }
     })

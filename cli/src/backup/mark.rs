@@ -108,7 +108,8 @@ impl Mark {
         }
     }
 
-    pub const REMEDY: &str = "repeat that `kubectl mesos restore` to finish it, or give it up with `kubectl mesos restore --abort`";
+    pub const REMEDY: &str =
+        "repeat that `kubectl mesos restore` to finish it, or abort it with `kubectl mesos restore --abort`";
 }
 
 #[cfg(test)]

@@ -64,7 +64,7 @@ impl Session {
             anyhow::Ok(client)
         };
         let client = timeout(TIMEOUT, opened).await.map_err(Into::into).flatten();
-        let client = client.context("ZooKeeper does not answer: `kubectl mesos status` shows why")?;
+        let client = client.context("ZooKeeper does not respond: `kubectl mesos status` shows why")?;
         Ok(Self {
             client,
             _connection: connection,
@@ -101,7 +101,8 @@ async fn login(cloud: &Cloud) -> Result<Option<String>> {
         return Ok(None);
     };
     let secret = cloud.api::<Secret>().get(name).await;
-    let secret = secret.with_context(|| format!("the login for ZooKeeper in the Secret {name}"))?;
+    let secret = secret
+        .with_context(|| format!("cannot read the credentials for ZooKeeper from the Secret {name}"))?;
     let login = secret.data.unwrap_or_default().remove("zookeeper");
     Ok(login.map(|login| String::from_utf8(login.0)).transpose()?)
 }

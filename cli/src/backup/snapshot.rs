@@ -150,7 +150,7 @@ impl Snapshot {
             }
         }
         bail!(
-            "ZooKeeper's data changes too quickly to read it as it was at one moment: try again later, or choose a part of it with --path"
+            "ZooKeeper's data changes too quickly for a consistent snapshot: try again later, or choose a part of it with --path"
         )
     }
 
@@ -324,7 +324,7 @@ async fn read_node(client: &Client, path: &str) -> Result<Option<Content>> {
         if stat == after {
             ensure!(
                 !acl.iter().any(acl::is_hidden),
-                "ZooKeeper does not show the ACL of {path}: this needs a login with the right `a`"
+                "ZooKeeper does not show the ACL of {path}: this needs credentials with the admin permission (`a`)"
             );
             let node = Node::new(path, &acl, &data);
             return Ok(Some(Content { stat, children, node }));
@@ -336,7 +336,7 @@ async fn read_node(client: &Client, path: &str) -> Result<Option<Content>> {
 fn explained(path: &str, error: Error) -> anyhow::Error {
     match error {
         Error::NoAuth => anyhow!(
-            "ZooKeeper does not let this login read {path}: choose a part that it may read with --path"
+            "ZooKeeper does not allow these credentials to read {path}: use --path to choose a part that they may read"
         ),
         error => anyhow::Error::from(error).context(format!("{path} in ZooKeeper cannot be read")),
     }

@@ -22,7 +22,7 @@ pub async fn tear_down(cloud: &Cloud, framework: &str) -> Result<bool> {
     let was_known = status.contains(" 200 ");
     ensure!(
         was_known || response.contains("No framework found"),
-        "{master} does not end framework {framework}: {status}"
+        "{master} did not tear down framework {framework}: {status}"
     );
     Ok(was_known)
 }

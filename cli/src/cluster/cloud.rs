@@ -124,7 +124,7 @@ impl Cloud {
     pub fn leading_master(&self) -> Result<Leader> {
         let status = self.object.status.as_ref();
         let leader = status.and_then(|status| status.leaders.mesos.clone());
-        leader.context("no Mesos master leads: `kubectl mesos status` shows why")
+        leader.context("there is no leading Mesos master: `kubectl mesos status` shows why")
     }
 
     /// Sends a request to the leading Marathon, and returns its answer.
@@ -137,7 +137,7 @@ impl Cloud {
     pub fn marathon(&self, method: Method, path: &str) -> Result<(Forward, RequestBuilder)> {
         let status = self.object.status.as_ref();
         let leader = status.and_then(|status| status.leaders.marathon.clone());
-        let leader = leader.context("no Marathon leads: `kubectl mesos status` shows why")?;
+        let leader = leader.context("there is no leading Marathon: `kubectl mesos status` shows why")?;
         let (destination, scheme) = if self.object.spec.external.is_some() {
             // A Marathon outside the cluster has no pod.
             let proxy = Destination::Selected(self.selector(Component::MarathonProxy));
@@ -253,7 +253,7 @@ async fn answer(request: RequestBuilder) -> Result<(StatusCode, String)> {
 fn read_json(status: StatusCode, body: &str) -> Result<Value> {
     let body = serde_json::from_str::<Value>(body);
     if status.is_success() {
-        return body.context("this is not a Marathon: its answer is not JSON");
+        return body.context("the server is not a Marathon: its response is not JSON");
     }
     let message = body.map(|body| body["message"].as_str().unwrap_or_default().to_owned());
     bail!("{status}: {}", message.unwrap_or_default())
@@ -263,7 +263,9 @@ fn only(mut clouds: Vec<MesosCloud>, namespace: &str) -> Result<MesosCloud> {
     let names: Vec<_> = clouds.iter().map(ResourceExt::name_any).collect();
     match (clouds.pop(), clouds.is_empty()) {
         (Some(cloud), true) => Ok(cloud),
-        (None, _) => bail!("namespace {namespace} has no MesosCloud: choose another one with --namespace"),
+        (None, _) => {
+            bail!("namespace {namespace} has no MesosCloud: choose another namespace with --namespace")
+        }
         _ => bail!(
             "namespace {namespace} has several clouds: choose one with --cloud ({})",
             names.join(", ")

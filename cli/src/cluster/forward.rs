@@ -46,7 +46,7 @@ impl Forward {
                 let (pods, destination) = (pods.clone(), destination.clone());
                 open.spawn(async move {
                     if let Err(error) = forward(&pods, destination, port, client).await {
-                        eprintln!("a connection ended: {}", escaped(&described(&error)));
+                        eprintln!("a forwarded connection failed: {}", escaped(&described(&error)));
                     }
                 });
             }
@@ -88,7 +88,7 @@ async fn forward(pods: &Api<Pod>, destination: Destination, port: u16, mut clien
         Destination::Selected(labels) => {
             let found = pods.list(&ListParams::default().labels(&labels)).await?;
             let running = found.iter().find(|pod| is_running(pod));
-            let running = running.with_context(|| format!("no pod with {labels} is running"))?;
+            let running = running.with_context(|| format!("no pod with the labels {labels} is running"))?;
             running.name_any()
         }
     };

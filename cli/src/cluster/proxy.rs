@@ -30,7 +30,7 @@ pub fn proxy(
         // The message does not quote the proxy, because it may contain a password.
         format!("{scheme}{proxy}")
             .parse()
-            .context("the proxy is not a URL")
+            .context("the proxy's address is not a URL")
     };
     proxy.map(parse).transpose()
 }

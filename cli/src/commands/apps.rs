@@ -26,10 +26,10 @@ struct Listed {
 pub const FIELDS: &str = "\
 Fields of `-o json`, for each app and pod:
   id              its id in Marathon
-  isPod           whether it is a pod of Marathon, true or false
-  ready, desired  how many instances serve, and how many there should be
+  isPod           whether it is a Marathon pod, true or false
+  ready, desired  how many instances are serving, and how many there should be
   marathonApp     the name of its MarathonApp, or null
-  addresses       the first port of each task that serves, as host:port";
+  addresses       the first port of each serving task, as host:port";
 
 /// Prints the apps and pods of a cloud, including those without a MarathonApp.
 pub async fn print(cloud: &Cloud, output: Output) -> Result<()> {

@@ -23,11 +23,11 @@ const TERMINATION_LOG: &str = "/dev/termination-log";
 /// Options of `backup`.
 #[derive(Debug, Args)]
 pub struct Backup {
-    /// The new archive: a file such as cloud.tar.gz, s3://BUCKET/PATH, or - for standard output. Without it, the archive is added to those
-    /// of the cloud's spec.backup, of which the oldest are deleted.
+    /// The new archive: a file such as cloud.tar.gz, s3://BUCKET/PATH, or - for standard output. Default: the destination in the cloud's
+    /// spec.backup, where the oldest archives are then deleted.
     #[arg(value_parser = Place::parser())]
     file: Option<Place>,
-    /// Saves only this part of ZooKeeper. Default: everything, or in an estate outside of the cluster its Marathon's part.
+    /// Saves only this part of ZooKeeper. Default: everything, or for an external cluster, only Marathon's part.
     #[arg(long, value_parser = snapshot::path, requires = "file")]
     path: Option<String>,
     /// Adds the Secrets that the cloud and its apps refer to. Anyone who can read the archive can then read them.
@@ -96,7 +96,7 @@ impl Backup {
         }
         let (_, left_out) = write(place, cloud, path, &nodes, self.secrets).await?;
         let saved = format!(
-            "{place}: {}, {}, {} of ZooKeeper",
+            "{place}: {}, {}, {} in ZooKeeper",
             counted(inventory.apps.len(), "app"),
             counted(inventory.tasks.len(), "task"),
             counted(nodes.paths().count(), "node"),
@@ -107,10 +107,10 @@ impl Backup {
         let remedy = if self.in_job {
             ""
         } else {
-            ", which --secrets would add"
+            "; use --secrets to include them"
         };
         Ok(format!(
-            "{saved}. Without the Secrets {}{remedy}",
+            "{saved}. The archive does not include the Secrets {}{remedy}",
             left_out.join(", ")
         ))
     }
@@ -125,14 +125,14 @@ impl Backup {
         error.context(if self.in_job {
             "the volume is full, so enlarge it, or delete archives and lower backup.keep"
         } else {
-            "the disk is full, so free some space or choose another one"
+            "the disk is full, so free some space or choose another disk"
         })
     }
 }
 
 /// An archive of such a state would be the newest, and so the one that is restored.
 fn refuse_wrong_state(cloud: &MesosCloud) -> Result<()> {
-    wrong_state(cloud).map_or(Ok(()), |why| bail!("no backup is made, because {why}"))
+    wrong_state(cloud).map_or(Ok(()), |why| bail!("no backup was made, because {why}"))
 }
 
 /// Refuses a loss that the operator has not reported yet.
@@ -150,8 +150,8 @@ fn refuse_other_framework(cloud: &MesosCloud, inventory: &Inventory) -> Result<(
     };
     if let Some(known) = known.filter(is_other) {
         bail!(
-            "no backup is made, because ZooKeeper no longer has the state of Marathon's framework {known}: in a minute, `kubectl mesos \
-             status` shows whether it is lost"
+            "no backup was made, because ZooKeeper no longer has the state of Marathon's framework {known}: run `kubectl mesos status` in \
+             a minute to see whether the state is lost"
         );
     }
     Ok(())

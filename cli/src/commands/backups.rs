@@ -14,8 +14,8 @@ use crate::output::text::escaped;
 /// Options of `backups`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Fields of `-o json`, for each archive: time, name, bytes, own (whether this very cloud has written it), and expires \
-                  (whether spec.backup.keep applies to it)"
+    after_help = "Fields of `-o json`, for each archive: time, name, bytes, own (whether this cloud wrote it, rather than another one with \
+         the same name), and expires (whether spec.backup.keep applies to it)"
 )]
 pub struct List {
     #[command(flatten)]
@@ -41,8 +41,8 @@ fn text(store: &str, entries: &[Entry]) -> String {
         let time = entry.time.strftime("%F %T UTC");
         let note = match (entry.own, entry.expires) {
             (_, true) => "",
-            (true, false) => "  of an earlier state, so it stays",
-            (false, false) => "  of another cloud with this name, so it stays",
+            (true, false) => "  from an earlier framework, so it never expires",
+            (false, false) => "  from another cloud with this name, so it never expires",
         };
         let _ = writeln!(
             text,

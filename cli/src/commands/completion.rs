@@ -23,13 +23,13 @@ fi
 
 /// What `--help` says about the way to set it up.
 pub const SETUP: &str = "\
-kubectl completes a plugin with a program called kubectl_complete-mesos on the PATH. The script for bash is that program, whichever shell
-you use kubectl in; kubectl's own completion has to be set up there (`kubectl completion --help`):
+kubectl completes a plugin with a program named kubectl_complete-mesos on the PATH. Install the bash script under that name, whichever
+shell you use. kubectl's own completion must also be set up in your shell (`kubectl completion --help`):
 
   kubectl mesos completion bash >kubectl_complete-mesos
   sudo install kubectl_complete-mesos /usr/local/bin/
 
-If you call the program by its own name, kubectl-mesos, your shell needs its script:
+If you run the program directly as kubectl-mesos, load the script for your shell:
 
   bash  source <(kubectl-mesos completion bash)
   zsh   source <(kubectl-mesos completion zsh)
@@ -38,7 +38,7 @@ If you call the program by its own name, kubectl-mesos, your shell needs its scr
 /// Options of `completion`.
 #[derive(Debug, Args)]
 pub struct Completion {
-    /// The shell.
+    /// Shell to print the script for.
     shell: Shell,
 }
 

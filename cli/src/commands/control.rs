@@ -17,7 +17,7 @@ use crate::output::text::escaped;
 pub async fn pause(cloud: &Cloud) -> Result<()> {
     let name = cloud.object.name_any();
     if is_paused(&cloud.object) {
-        println!("MesosCloud {name} is paused already");
+        println!("MesosCloud {name} is already paused");
         return Ok(());
     }
     let mut annotations = json!({PAUSED_ANNOTATION: "true"});
@@ -47,14 +47,14 @@ pub async fn resume(cloud: &Cloud) -> Result<()> {
         );
     }
     annotate(cloud, json!({PAUSED_ANNOTATION: null})).await?;
-    println!("MesosCloud {name} is resumed: the operator makes the changes that have waited");
+    println!("MesosCloud {name} is resumed: the operator applies the pending changes");
     Ok(())
 }
 
 /// Options of `update`.
 #[derive(Debug, Args)]
 pub struct Update {
-    /// Updates the slaves, and only them. Their tasks end, and Marathon starts them again.
+    /// Updates only the slaves. Their tasks stop, and Marathon starts them again.
     #[arg(long)]
     slaves: bool,
 }
@@ -67,7 +67,8 @@ impl Update {
         let condition = conditions.find(|condition| condition.type_ == UPDATE_AVAILABLE);
         let condition = condition.with_context(|| {
             format!(
-                "it is not known yet whether there is an update for MesosCloud {name}: `kubectl mesos check` shows whether an operator runs"
+                "it is not known yet whether there is an update for MesosCloud {name}: `kubectl mesos check` shows whether the operator is \
+                 running"
             )
         })?;
         let (approval, told) = decide(condition, self.slaves)?;
@@ -100,21 +101,21 @@ fn decide(condition: &Condition, slaves: bool) -> Result<(Option<(&'static str, 
     if of_members.is_none() && of_slaves.is_none() && !is_updating {
         bail!("this release does not understand the update that the operator offers: {message}");
     }
-    let members_wait = "`kubectl mesos update` updates members and proxies, which keeps the tasks running";
-    let slaves_wait = "`kubectl mesos update --slaves` updates the slaves, which ends their tasks";
+    let members_wait = "`kubectl mesos update` updates members and proxies; tasks keep running";
+    let slaves_wait = "`kubectl mesos update --slaves` updates the slaves, which stops their tasks";
     let (approval, mut told, other) = if slaves {
         let approval = of_slaves.map(|image| (UPDATE_SLAVES_ANNOTATION, image));
         let told = of_slaves.map_or("nothing to update: the slaves are up to date".to_owned(), |image| {
-            format!("the slaves are replaced by those of {image}. Their tasks end, and Marathon starts them again")
+            format!("the slaves will be updated to {image}. Their tasks will stop, and Marathon will start them again")
         });
         (approval, told, of_members.map(|_| members_wait))
     } else {
         let approval = of_members.map(|image| (UPDATE_ANNOTATION, image));
         let told = match of_members {
             Some(image) => format!(
-                "members and proxies are replaced by those of {image}, one after another. Tasks keep running"
+                "members and proxies will be updated to {image}, one after another. Tasks keep running"
             ),
-            None if is_updating => "members and proxies are being updated already".to_owned(),
+            None if is_updating => "members and proxies are already being updated".to_owned(),
             None => "nothing to update: members and proxies are up to date".to_owned(),
         };
         (approval, told, of_slaves.map(|_| slaves_wait))
@@ -184,20 +185,26 @@ mod tests {
                 false,
                 Some((None, "proxies are up to date")),
             ),
-            ("True", other, slaves, true, Some((of_slaves, "Their tasks end"))),
+            (
+                "True",
+                other,
+                slaves,
+                true,
+                Some((of_slaves, "Their tasks will stop")),
+            ),
             (
                 "True",
                 "Updating",
                 &updating,
                 false,
-                Some((None, "being updated already")),
+                Some((None, "already being updated")),
             ),
             (
                 "True",
                 "Updating",
                 &updating,
                 true,
-                Some((of_slaves, "Their tasks end")),
+                Some((of_slaves, "Their tasks will stop")),
             ),
             ("True", other, "in other words", false, None),
         ] {

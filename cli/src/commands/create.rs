@@ -70,7 +70,7 @@ impl Create {
         );
         ensure!(
             !matches!(existing, Ok(Some(_))),
-            "namespace {namespace} already has a MesosCloud {name}: choose another name, or change the one that exists"
+            "namespace {namespace} already has a MesosCloud {name}: choose another name, or change the existing cloud"
         );
         // Somebody who may not read it could not create it either.
         let is_new = matches!(of_namespace, Ok(None));
@@ -99,7 +99,7 @@ fn document(name: &str, namespace: &str, is_new_namespace: bool, proposal: Propo
         ) + &yaml::commented(&of_namespace, &Comments::from([("/metadata/labels", admits)]))
     } else {
         yaml::comment(&format!(
-            "The namespace exists, and must admit the slaves' privileged pods: kubectl label namespace {namespace} {LABEL}=privileged"
+            "The namespace already exists, and must allow the slaves' privileged pods: kubectl label namespace {namespace} {LABEL}=privileged"
         ))
     };
     let room = match proposal.room {
@@ -108,8 +108,8 @@ fn document(name: &str, namespace: &str, is_new_namespace: bool, proposal: Propo
     };
     [
         yaml::comment(
-            "Written by `kubectl mesos create` for one cluster. `kubectl mesos check -f FILE` checks a cluster for it, and `kubectl apply -f FILE` \
-             creates the cloud.",
+            "Written by `kubectl mesos create` for one specific cluster. `kubectl mesos check -f FILE` checks whether a cluster can run \
+             this cloud, and `kubectl apply -f FILE` creates it.",
         ),
         yaml::comment(&room),
         of_namespace,
@@ -129,7 +129,7 @@ fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<P
         ("/spec/proxies/apps", "gives every app an address".to_owned()),
         (
             "/spec/marathon/implementation",
-            format!("cannot change later. If you need Marathon's pods or volumes, write `image: {marathon}` instead"),
+            format!("cannot be changed later. If you need Marathon's pods or volumes, write `image: {marathon}` instead"),
         ),
     ]);
     let with = |members: i32, marathons: i32| {
@@ -150,7 +150,9 @@ fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<P
         let (small, its_room) = with(1, 1)?;
         if !matches!(its_room, Finding::Bad(..)) {
             (spec, room) = (small, its_room);
-            let only = "the nodes have no room for three, and one cannot become three later".to_owned();
+            let only =
+                "the nodes have no room for three replicas; a single replica cannot be scaled to three later"
+                    .to_owned();
             reasons.insert("/spec/zookeeper/replicas", only.clone());
             reasons.insert("/spec/masters/replicas", only);
         }
@@ -173,7 +175,7 @@ fn storage(classes: &Answer<Vec<StorageClass>>) -> (Value, String) {
     let default = default_class(classes);
     let any = || classes.iter().find(grows).or(classes.first());
     let Some(class) = default.or_else(any) else {
-        let reason = "the cluster has no StorageClass, so it cannot create this disk: install a storage provisioner first";
+        let reason = "the cluster has no StorageClass, so it cannot provision this volume: install a storage provisioner first";
         return (json!({"size": size}), reason.to_owned());
     };
     let which = if default.is_some() {
@@ -182,9 +184,9 @@ fn storage(classes: &Answer<Vec<StorageClass>>) -> (Value, String) {
         "there is no default class"
     };
     let later = if grows(&class) {
-        "its disks can be enlarged"
+        "it allows volume expansion"
     } else {
-        "its disks cannot be enlarged, so choose a size that lasts"
+        "it does not allow volume expansion, so choose a size with room to grow"
     };
     (
         json!({"size": size, "storageClassName": class.name_any()}),
@@ -198,7 +200,7 @@ fn slaves(machines: &Machines) -> (Value, Comments) {
     let left = machines.left_everywhere(&anywhere).unwrap_or_default();
     let cpus = (left.cpu / NANO).max(1);
     let memory = (left.memory / (NANO << 20) / 2 / STEP).max(2) * STEP;
-    let offer = "what each slave offers to its tasks: the processors that every node has left, and half of the memory";
+    let offer = "what each slave offers to its tasks: the CPUs that are free on every node, and half of the free memory";
     let mut slaves = json!({"image": IMAGES[3], "perNode": 1, "clusterDns": true});
     let runtimes = machines.nodes.as_ref().map(|nodes| runtimes(nodes, &anywhere));
     let runtimes = runtimes.unwrap_or_default();
@@ -224,7 +226,8 @@ fn slaves(machines: &Machines) -> (Value, Comments) {
         let runtimes = runtimes.join(" and ");
         format!("each slave has its own Docker, because the nodes run their pods in {runtimes}")
     };
-    let reserved = "what each node keeps free for them. Important tasks need more";
+    let reserved =
+        "what Kubernetes reserves for the slaves on each node. Raise it if the tasks are important";
     let reasons = Comments::from([
         ("/spec/slaves/engine", reason),
         ("/spec/slaves/resources/limits", offer.to_owned()),
@@ -271,7 +274,7 @@ mod tests {
                 Ok(vec![fast.clone()]),
                 [
                     "# the nodes have room for the cloud, which requests",
-                    "replicas: 3\n    storage: # the default class; its disks can be enlarged\n",
+                    "replicas: 3\n    storage: # the default class; it allows volume expansion\n",
                     "storageClassName: fast\n",
                     "engine: Pod # each slave has its own Docker, because the nodes run their pods in containerd\n",
                     "memory: \"4096Mi\"\n",
@@ -284,7 +287,7 @@ mod tests {
                     "engine: Node # the nodes have Docker",
                     "cpus: 3 # what each slave offers",
                     "mem: 4096\n",
-                    "storage: # there is no default class; its disks can be enlarged\n",
+                    "storage: # there is no default class; it allows volume expansion\n",
                     "storageClassName: disks\n",
                 ],
             ),
@@ -293,8 +296,8 @@ mod tests {
                 Ok(vec![class("on", true, false)]),
                 [
                     "# the nodes have room for the cloud",
-                    "replicas: 1 # the nodes have no room for three, and one cannot become three later\n",
-                    "its disks cannot be enlarged, so choose a size that lasts\n",
+                    "replicas: 1 # the nodes have no room for three replicas; a single replica cannot be scaled to three later\n",
+                    "it does not allow volume expansion, so choose a size with room to grow\n",
                     "storageClassName: \"on\"\n",
                     "memory: \"1024Mi\"\n",
                 ],
@@ -305,7 +308,7 @@ mod tests {
                 [
                     "# the nodes lack room for the cloud",
                     "replicas: 3\n",
-                    "# the cluster has no StorageClass, so it cannot create this disk: install a storage provisioner first\n",
+                    "# the cluster has no StorageClass, so it cannot provision this volume: install a storage provisioner first\n",
                     "size: \"1Gi\"\n",
                     "engine: Pod",
                 ],

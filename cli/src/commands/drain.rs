@@ -36,7 +36,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 pub struct Drain {
     /// Name of the node.
     node: String,
-    /// Drains the node even if its tasks cannot run elsewhere, if apps lack instances already, or if a Marathon does not answer.
+    /// Drains the node even if its tasks cannot run elsewhere, if apps are already missing instances, or if a Marathon does not respond.
     #[arg(long)]
     force: bool,
     /// Allows slaves on the node again.
@@ -67,7 +67,7 @@ impl Drain {
         let Self { node, force, undo } = self;
         if *undo {
             set_taint(client, node, false).await?;
-            println!("{node} runs slaves again");
+            println!("{node} can run slaves again");
             return Ok(());
         }
         let (leaving, before) = self.survey(client).await?;
@@ -81,11 +81,11 @@ impl Drain {
                 let gone = await_condition(pods.clone(), name, is_deleted(uid));
                 timeout(LEAVE_TIMEOUT, gone).await.with_context(|| {
                     format!(
-                        "{name} does not end. If {node} is dead, run `kubectl delete pod {name} -n {} --force`, then drain it again",
+                        "{name} has not terminated. If {node} is dead, run `kubectl delete pod {name} -n {} --force`, then drain it again",
                         cloud.0
                     )
                 })??;
-                println!("{name} has ended");
+                println!("{name} has terminated");
                 let Some(before) = before.get(cloud) else {
                     continue;
                 };
@@ -95,7 +95,7 @@ impl Drain {
                 }
             }
         }
-        println!("{node} runs no Mesos tasks any more");
+        println!("{node} no longer runs any Mesos tasks");
         Ok(())
     }
 
@@ -118,13 +118,14 @@ impl Drain {
                         Err(error) if self.force => eprintln!("{}", escaped(&described(&error))),
                         Err(error) => {
                             return Err(error.context(
-                                "nothing is drained; --force does not wait for apps that are unknown",
+                                "nothing was drained (use --force to drain without knowing the apps)",
                             ));
                         }
                     }
                 } else if !self.force {
                     bail!(
-                        "cloud {name} in {namespace} has no other slave that is ready, so its tasks cannot run elsewhere. --force ends them"
+                        "cloud {name} in {namespace} has no other slave that is ready, so its tasks cannot run elsewhere. Use --force to \
+                         stop them anyway"
                     );
                 }
             }
@@ -135,7 +136,7 @@ impl Drain {
             let lacking = escaped(&lacking.join(", "));
             if Instant::now() > end {
                 bail!(
-                    "nothing is drained, because instances are missing of {lacking}. --force ends tasks all the same"
+                    "nothing was drained, because these apps are missing instances: {lacking}. Use --force to stop the tasks anyway"
                 );
             }
             if !has_told {
@@ -162,7 +163,8 @@ fn leaving(slaves: &[Pod], node: &str) -> Result<BTreeMap<CloudName, Leaving>> {
         let (cloud, name) = (cloud_of(slave), slave.name_any());
         ensure!(
             !tolerates_taint(slave),
-            "{name} would be recreated at once: spec.slaves.tolerations of cloud {} tolerates every taint. List the taints it should tolerate",
+            "{name} would be recreated at once: spec.slaves.tolerations of cloud {} tolerates every taint. List only the taints that the \
+             slaves should tolerate",
             cloud.1
         );
         let has_others = with_others.contains(&cloud);
@@ -210,7 +212,7 @@ async fn set_taint(client: &Client, node: &str, is_drained: bool) -> Result<()> 
 async fn serving(client: &Client, cloud: &CloudName) -> Result<Serving> {
     let (namespace, name) = cloud;
     let serving = ask_marathon(client, cloud).await;
-    serving.with_context(|| format!("the apps of cloud {name} in {namespace} are unknown"))
+    serving.with_context(|| format!("cannot list the apps of cloud {name} in {namespace}"))
 }
 
 async fn ask_marathon(client: &Client, (namespace, name): &CloudName) -> Result<Serving> {

@@ -32,14 +32,14 @@ const START_TIMEOUT: Duration = Duration::from_secs(300);
 /// What is installed.
 #[derive(Debug, Args)]
 pub struct Install {
-    /// Address of the operator's image, such as registry.example/mesoscloud-operator:0.1.0.
+    /// The operator's image, such as registry.example/mesoscloud-operator:0.1.0.
     #[arg(long, value_parser = image)]
     image: Option<String>,
-    /// Manages only the clouds in this namespace, and has no permissions in others. An upgrade keeps this setting; '' means all
+    /// Restricts the operator to the clouds in this namespace, with no permissions in others. An upgrade keeps this setting; '' means all
     /// namespaces.
     #[arg(long)]
     watch_namespace: Option<String>,
-    /// Prints the objects, for a repository, and installs nothing.
+    /// Prints the manifests, for example to commit them to Git, and installs nothing.
     #[arg(long)]
     print: bool,
 }
@@ -49,7 +49,7 @@ fn image(text: &str) -> Result<String> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
     ensure!(
         text.starts_with(|c: char| c.is_ascii_alphanumeric()) && text.chars().all(is_allowed),
-        "an image looks like registry.example/mesoscloud-operator:0.1.0"
+        "expected an image such as registry.example/mesoscloud-operator:0.1.0"
     );
     Ok(text.to_owned())
 }
@@ -59,7 +59,8 @@ impl Install {
     /// existing operator does not allow it.
     pub async fn run(&self, client: impl Future<Output = Result<Client>>) -> Result<()> {
         let image = self.image.as_deref().or(IMAGE).context(
-            "this binary was built from sources, so no registry has its image: build and push it, and name it with --image",
+            "this binary was built from source, so no registry has a matching operator image: build and push the image, and pass it with \
+             --image",
         )?;
         let watched = self.watch_namespace.as_deref().filter(|name| !name.is_empty());
         let mut objects = manifests::objects(image, watched)?;
@@ -97,16 +98,16 @@ impl Install {
             let (name, objects) = (object.name_any(), api(&client, object)?);
             let applied = objects.patch(&name, &params, &Patch::Apply(object)).await;
             let applied = applied.map_err(api_error);
-            applied.with_context(|| format!("{name} is not installed"))?;
+            applied.with_context(|| format!("{name} cannot be installed"))?;
         }
         remove_empty_setting(&client).await?;
         remove_others(&client, &objects).await?;
         wait_until_established(&client).await?;
         retry_stuck(&client, image).await?;
         wait_until_running(&client, image).await?;
-        let whose = watched.map(|name| format!(" for the clouds of namespace {name}"));
+        let whose = watched.map(|name| format!(" for the clouds in namespace {name}"));
         println!(
-            "the operator runs{}. Create a cloud: `kubectl apply -f` a MesosCloud, then `kubectl mesos status --watch`",
+            "the operator is running{}. To create a cloud, `kubectl apply -f` a MesosCloud, then run `kubectl mesos status --watch`",
             whose.unwrap_or_default()
         );
         Ok(())
@@ -120,7 +121,8 @@ async fn wait_until_established(client: &Client) -> Result<()> {
         let name = definition.name_any();
         let established = await_condition(definitions, &name, conditions::is_crd_established());
         let established = timeout(END_TIMEOUT, established).await;
-        established.with_context(|| format!("the API server does not accept the definition {name}"))??;
+        established
+            .with_context(|| format!("timed out waiting for the API server to accept CRD {name}"))??;
     }
     Ok(())
 }
@@ -142,7 +144,7 @@ async fn wait_until_running(client: &Client, image: &str) -> Result<()> {
     let running = timeout(START_TIMEOUT, await_condition(deployments, NAME, is_rolled_out));
     tokio::select! {
         running = running => {
-            let advice = || format!("the operator is installed, but does not run: `kubectl describe pods -n {NAMESPACE}` shows why");
+            let advice = || format!("the operator is installed, but is not running: `kubectl describe pods -n {NAMESPACE}` shows why");
             running.with_context(advice)??;
             Ok(())
         }

@@ -35,7 +35,7 @@ pub struct Logs {
     /// Keeps printing new output.
     #[arg(short, long)]
     follow: bool,
-    /// Prints both outputs of the last task that failed, even if another one is running.
+    /// Prints stdout and stderr of the last task that failed, even if another task is running.
     #[arg(short, long)]
     previous: bool,
     /// Prints stderr instead of stdout.
@@ -49,7 +49,7 @@ impl Logs {
         let id = &self.app;
         ensure!(
             cloud.object.spec.external.is_none(),
-            "the slaves of an external estate are not pods: `kubectl mesos ui` leads to Mesos' page, which shows what tasks write"
+            "the slaves of an external cluster are not pods: `kubectl mesos ui` links to Mesos' web UI, which shows the output of tasks"
         );
         let app = cloud
             .request_marathon(Method::GET, &format!("/v2/apps/{id}"))
@@ -58,7 +58,7 @@ impl Logs {
         let task = if self.previous {
             failed_task(&app["app"]).with_context(|| format!("no task of app /{id} has failed"))?
         } else {
-            newest_task(&app["app"]).with_context(|| format!("app /{id} has had no task yet"))?
+            newest_task(&app["app"]).with_context(|| format!("app /{id} has not had a task yet"))?
         };
         let file = if self.stderr { "stderr" } else { "stdout" };
         let selected = ListParams::default().labels(&cloud.selector(Component::Slave));
@@ -78,7 +78,7 @@ impl Logs {
             answers.into_iter().collect::<Result<Vec<_>>>()?;
             bail!("no slave has the sandbox of task {task} any more");
         };
-        eprintln!("task {} of {slave}", escaped(task));
+        eprintln!("task {} on {slave}", escaped(task));
         if self.follow {
             let follow = ["sh", "-c", FOLLOW, path];
             return cloud

@@ -10,7 +10,7 @@ use crate::cluster::cloud::Cloud;
 /// Options of `teardown`.
 #[derive(Debug, Args)]
 pub struct Teardown {
-    /// The id of the framework, as the condition `Stalled` names it.
+    /// Id of the framework, as shown in the message of the `Stalled` condition.
     #[arg(value_parser = id)]
     framework: String,
 }
@@ -18,7 +18,7 @@ pub struct Teardown {
 fn id(text: &str) -> Result<String, &'static str> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     if text.is_empty() || !text.chars().all(is_allowed) {
-        return Err("the id of a framework consists of letters, digits and '-'");
+        return Err("a framework id can only contain letters, digits, '-', '_' and '.'");
     }
     Ok(text.to_owned())
 }
@@ -29,8 +29,7 @@ impl Teardown {
         let framework = &self.framework;
         ensure!(
             cloud.object.spec.external.is_none(),
-            "the masters of an external cluster are not changed from here: send POST /master/teardown with frameworkId={framework} to \
-             the leading one"
+            "this command does not change an external cluster: send POST /master/teardown with frameworkId={framework} to its leading master"
         );
         ensure!(
             marathon::framework(cloud).await?.as_ref() != Some(framework),
@@ -40,7 +39,7 @@ impl Teardown {
             tear_down(cloud, framework).await?,
             "Mesos has no framework {framework}"
         );
-        println!("the framework {framework} is torn down, and its tasks end");
+        println!("the framework {framework} was torn down, and Mesos is stopping its tasks");
         Ok(())
     }
 }

@@ -29,8 +29,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// What is uninstalled.
 #[derive(Debug, Args)]
 pub struct Uninstall {
-    /// Also deletes every cloud in the cluster, and the definitions of MesosCloud and MarathonApp. Without COUNT, prints the number of
-    /// clouds and changes nothing. To confirm, repeat with that number.
+    /// Also deletes every cloud in the cluster, and the MesosCloud and MarathonApp CRDs. Without COUNT, prints the number of clouds and
+    /// changes nothing. To confirm, repeat the command with that number.
     #[arg(long, value_name = "COUNT", num_args = 0..=1, require_equals = true)]
     #[expect(
         clippy::option_option,
@@ -47,7 +47,7 @@ impl Uninstall {
         if let Some(agreed) = self.delete_clouds {
             if !clouds.is_empty() && agreed != Some(clouds.len()) {
                 bail!(
-                    "this would end {} with all that runs there: {}. If you want that, repeat the command with --delete-clouds={}",
+                    "this would delete {}, including everything that runs there: {}. To confirm, repeat the command with --delete-clouds={}",
                     count(clouds.len()),
                     names(&clouds),
                     clouds.len()
@@ -60,7 +60,7 @@ impl Uninstall {
         if self.delete_clouds.is_some() {
             delete_definitions(client).await?;
             println!(
-                "the operator is uninstalled, and {} ended. Their volumes are left: `kubectl get pvc -A`",
+                "the operator is uninstalled, and {} deleted. Their volumes are kept: `kubectl get pvc -A` lists them",
                 count(clouds.len())
             );
             return Ok(());
@@ -74,7 +74,7 @@ impl Uninstall {
             println!("{what}");
         } else {
             println!(
-                "{what}. {} and the definition of MesosCloud stay: nothing replaces members there until you install an operator again",
+                "{what}. {} and the MesosCloud CRD remain: no members are replaced until you install the operator again",
                 count(clouds.len())
             );
         }
@@ -95,7 +95,7 @@ async fn end_clouds(client: &Client, clouds: &[MesosCloud]) -> Result<()> {
     while let Some(pod) = pods.list(&selected).await.map_err(api_error)?.items.first() {
         if Instant::now() > end {
             bail!(
-                "{} in {} does not end: `kubectl describe pod` shows why. Then repeat the command",
+                "timed out waiting for pod {} in {} to terminate: `kubectl describe pod` shows why. Repeat this command afterwards",
                 pod.name_any(),
                 pod.namespace().unwrap_or_default()
             );
@@ -113,14 +113,14 @@ async fn delete_namespace(client: &Client) -> Result<bool> {
     }
     let reason = match others(client).await {
         Ok(others) if others.is_empty() => None,
-        Ok(others) => Some(format!("other things are in it: {}", others.join(", "))),
+        Ok(others) => Some(format!("it contains other objects: {}", others.join(", "))),
         Err(error) => Some(format!(
-            "it is unknown what else is in it: {}",
+            "its contents cannot be listed: {}",
             escaped(&described(&error))
         )),
     };
     if let Some(reason) = reason {
-        println!("namespace {NAMESPACE} stays, because {reason}");
+        println!("namespace {NAMESPACE} was not deleted, because {reason}");
         return Ok(false);
     }
     ignore_missing(namespaces.delete(NAMESPACE, &DeleteParams::default()).await)?;
@@ -146,7 +146,9 @@ async fn delete_definitions(client: &Client) -> Result<()> {
             let accepted = ignore_missing(definitions.delete(&name, &params).await);
             if Instant::now() > end {
                 accepted?;
-                bail!("the definition {name} does not end: `kubectl describe crd {name}` shows why");
+                bail!(
+                    "timed out waiting for CRD {name} to be deleted: `kubectl describe crd {name}` shows why"
+                );
             }
             sleep(INTERVAL).await;
         }

@@ -163,7 +163,7 @@ async fn zookeeper(cloud: &Cloud, replicas: i32) -> Result<String> {
         let forward = Forward::open(cloud.api(), Destination::Pod(member.clone()), ZOOKEEPER_PORT)?;
         // Newer versions answer `stat` only if they are configured to.
         let answer = timeout(TIMEOUT, forward.ask_zookeeper("srvr")).await;
-        let answer = answer.with_context(|| format!("{member} does not answer"))??;
+        let answer = answer.with_context(|| format!("{member} does not respond"))??;
         let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));
         let mode = mode.with_context(|| format!("{member} is not part of the quorum: {}", answer.trim()))?;
         if mode != "follower" {
@@ -171,7 +171,10 @@ async fn zookeeper(cloud: &Cloud, replicas: i32) -> Result<String> {
         }
     }
     ensure!(leaders.len() == 1, "there are {} leaders", leaders.len());
-    Ok(format!("{replicas} of {replicas} answer, {} leads", leaders[0]))
+    Ok(format!(
+        "{replicas} of {replicas} respond, {} is the leader",
+        leaders[0]
+    ))
 }
 
 /// A client can write, read and delete. In an external estate it only reads.
@@ -185,7 +188,7 @@ async fn zookeeper_proxy(cloud: &Cloud) -> Result<String> {
         let (mut client, _) = listener.accept().await?;
         drop(listener);
         copy_bidirectional(&mut client, &mut forward.connect().await?).await?;
-        bail!("the connection ended")
+        bail!("the connection was closed")
     };
     let used = async {
         // A server of version 3.4 drops the connection of a client that uses a newer protocol.
@@ -199,7 +202,10 @@ async fn zookeeper_proxy(cloud: &Cloud) -> Result<String> {
         let ephemeral = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
         client.create(&path, b"written", &ephemeral).await?;
         let (data, _) = client.get_data(&path).await?;
-        ensure!(data == b"written", "it returned other data than was written");
+        ensure!(
+            data == b"written",
+            "the data that was read differs from the data that was written"
+        );
         client.delete(&path, None).await?;
         Ok("a client could write, read and delete".to_owned())
     };
@@ -209,7 +215,7 @@ async fn zookeeper_proxy(cloud: &Cloud) -> Result<String> {
             ended = forwarded => ended,
         }
     };
-    timeout(TIMEOUT, outcome).await.context("it does not answer")?
+    timeout(TIMEOUT, outcome).await.context("it does not respond")?
 }
 
 /// Each master serves its page.
@@ -223,9 +229,12 @@ async fn masters(cloud: &Cloud, replicas: i32) -> Result<String> {
             )
             .await;
         let page = page.with_context(|| master.clone())?;
-        ensure!(page.contains("<title>Mesos"), "{master} does not serve its page");
+        ensure!(
+            page.contains("<title>Mesos"),
+            "{master} does not serve its web UI"
+        );
     }
-    Ok(format!("{replicas} of {replicas} serve their page"))
+    Ok(format!("{replicas} of {replicas} serve their web UI"))
 }
 
 /// The master behind the proxy is the leader.
@@ -233,11 +242,11 @@ async fn mesos_proxy(cloud: &Cloud) -> Result<String> {
     let Some(state) = ask_proxy(cloud, Component::MesosProxy, MASTER_PORT, "/state").await? else {
         return Ok(ASKS_FOR_PASSWORD.to_owned());
     };
-    let state: Value = serde_json::from_str(&state).context("this is not a master")?;
+    let state: Value = serde_json::from_str(&state).context("the response is not from a Mesos master")?;
     let (pid, leader) = (&state["pid"], &state["leader"]);
     ensure!(
         pid.is_string() && pid == leader,
-        "it forwards to {pid}, but {leader} leads"
+        "it forwards to {pid}, but the leader is {leader}"
     );
     let hostname = state["hostname"].as_str().unwrap_or_default();
     Ok(format!("forwards to the leader, {hostname}"))
@@ -251,10 +260,10 @@ async fn marathons(cloud: &Cloud, replicas: i32) -> Result<String> {
         let page = page.with_context(|| marathon.clone())?.unwrap_or_default();
         ensure!(
             page.contains("<title>Marathon"),
-            "{marathon} does not serve its page"
+            "{marathon} does not serve its web UI"
         );
     }
-    Ok(format!("{replicas} of {replicas} serve their page"))
+    Ok(format!("{replicas} of {replicas} serve their web UI"))
 }
 
 async fn marathon_proxy(cloud: &Cloud) -> Result<String> {
@@ -263,9 +272,9 @@ async fn marathon_proxy(cloud: &Cloud) -> Result<String> {
     };
     ensure!(
         page.contains("<title>Marathon"),
-        "it does not serve Marathon's page"
+        "it does not serve Marathon's web UI"
     );
-    Ok("serves Marathon's page".to_owned())
+    Ok("serves Marathon's web UI".to_owned())
 }
 
 /// Names of a component's pods.
@@ -275,7 +284,7 @@ async fn members(cloud: &Cloud, component: Component, replicas: i32) -> Result<V
     let names: Vec<_> = pods.iter().map(ResourceExt::name_any).collect();
     ensure!(
         names.len() >= usize::try_from(replicas)?,
-        "only {} of {replicas} exist",
+        "only {} of {replicas} pods exist",
         names.len()
     );
     Ok(names)
@@ -298,7 +307,7 @@ async fn ask_proxy(cloud: &Cloud, component: Component, port: i32, path: &str) -
     );
     ensure!(
         answer.is_none() || proxies.users.is_none(),
-        "it answers without a password, though spec.proxies.users is set"
+        "it responds without a password, though spec.proxies.users is set"
     );
     Ok(answer)
 }

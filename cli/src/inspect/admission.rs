@@ -95,14 +95,14 @@ fn enforced(namespace: &Namespace) -> Option<String> {
 
 /// The label decides where the API server has not: `labelled` is that of the namespace, `declared` that which the cloud's file gives it.
 fn judge(name: &str, tried: Answer<Outcome>, labelled: Option<&str>, declared: Option<&str>) -> Finding {
-    let admits = Finding::Good(format!("namespace {name} admits privileged pods"));
+    let admits = Finding::Good(format!("namespace {name} allows privileged pods"));
     let will_admit = declared == Some("privileged");
     let label = format!("kubectl label namespace {name} {LABEL}=privileged --overwrite");
-    let refuses = format!("namespace {name} does not admit the slaves' pods, which are privileged");
+    let refuses = format!("namespace {name} does not allow the slaves' pods, which are privileged");
     match tried {
         Ok(Outcome::Admitted) => admits,
         Ok(Outcome::NoNamespace) if will_admit => Finding::Good(format!(
-            "the file creates namespace {name}, which will admit privileged pods"
+            "the file creates namespace {name}, which will allow privileged pods"
         )),
         Ok(Outcome::NoNamespace) => Finding::Doubt(
             format!("there is no namespace {name} yet"),
@@ -110,18 +110,20 @@ fn judge(name: &str, tried: Answer<Outcome>, labelled: Option<&str>, declared: O
         ),
         Ok(Outcome::Refused(why)) if why.contains(REFUSALS[0]) => {
             if will_admit {
-                Finding::Good(format!("the file lets namespace {name} admit privileged pods"))
+                Finding::Good(format!(
+                    "the file labels namespace {name} to allow privileged pods"
+                ))
             } else {
                 Finding::Bad(refuses, label)
             }
         }
         Ok(Outcome::Refused(why)) => {
-            Finding::Bad(refuses, format!("change the rule that refuses them: {why}"))
+            Finding::Bad(refuses, format!("change the rule that rejects them: {why}"))
         }
         Err(why) => match labelled {
             Some("privileged") => admits,
             Some(_) if !will_admit => Finding::Bad(refuses, label),
-            _ => Finding::unknown(&format!("whether namespace {name} admits privileged pods"), &why),
+            _ => Finding::unknown(&format!("whether namespace {name} allows privileged pods"), &why),
         },
     }
 }
@@ -144,18 +146,18 @@ mod tests {
         let rights = r#"pods is forbidden: User "ann" cannot create resource "pods" in API group "" in the namespace "x""#;
         for (created, labelled, declared, expected) in [
             (Ok(()), None, None, "✓ namespace x admits"),
-            (refused(403, security), None, None, "✗ namespace x does not admit"),
+            (refused(403, security), None, None, "✗ namespace x does not allow"),
             (
                 refused(403, security),
                 None,
                 Some("privileged"),
-                "✓ the file lets",
+                "✓ the file labels",
             ),
             (
                 refused(400, webhook),
                 None,
                 Some("privileged"),
-                "✗ namespace x does not admit",
+                "✗ namespace x does not allow",
             ),
             (refused(404, "no x"), None, None, "! there is no namespace x yet"),
             (
@@ -175,7 +177,7 @@ mod tests {
                 refused(403, rights),
                 Some("baseline"),
                 None,
-                "✗ namespace x does not admit",
+                "✗ namespace x does not allow",
             ),
             (
                 refused(403, rights),

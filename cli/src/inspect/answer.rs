@@ -21,7 +21,7 @@ pub type Answer<T> = Result<T, String>;
 pub async fn answer<T, E: Into<Error>>(question: impl Future<Output = Result<T, E>>) -> Answer<T> {
     match timeout(TIMEOUT, question).await {
         Ok(answer) => answer.map_err(|error| described(&error.into())),
-        Err(_) => Err(format!("there was no answer for {} s", TIMEOUT.as_secs())),
+        Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
     }
 }
 

@@ -42,7 +42,7 @@ pub async fn check(client: &Client, subject: &Subject) -> Vec<Finding> {
     let is_running =
         live.is_some_and(|cloud| cloud.spec == *spec) && status.is_some_and(MesosCloudStatus::is_ready);
     findings.push(if is_running {
-        Finding::Good("the nodes have room for the cloud, because all its pods run".to_owned())
+        Finding::Good("the nodes have room for the cloud, because all its pods are running".to_owned())
     } else {
         machines.room(spec, |pod| subject.has_pod(pod))
     });
@@ -75,7 +75,7 @@ pub fn version(version: &Info) -> Finding {
     }
     Finding::Bad(
         format!("Kubernetes {number} is too old"),
-        format!("update the cluster: the operator needs 1.{OLDEST} or newer"),
+        format!("upgrade the cluster: the operator needs 1.{OLDEST} or newer"),
     )
 }
 
@@ -145,11 +145,11 @@ fn storage_class(classes: &[StorageClass], wanted: Option<&str>) -> Finding {
         format!("the default StorageClass, {name},")
     };
     if class.allow_volume_expansion == Some(true) {
-        return Finding::Good(format!("{which} exists, and its disks can be enlarged"));
+        return Finding::Good(format!("{which} exists, and allows volume expansion"));
     }
     Finding::Doubt(
-        format!("{which} exists, but its disks cannot be enlarged"),
-        "choose a storage.size that lasts, or a class with allowVolumeExpansion: a cloud cannot change its class"
+        format!("{which} exists, but does not allow volume expansion"),
+        "choose a storage.size with room to grow, or a class with allowVolumeExpansion: a cloud's StorageClass cannot be changed later"
             .to_owned(),
     )
 }
@@ -178,7 +178,7 @@ fn docker(spec: &MesosCloudSpec, slaves: Option<&Members>, nodes: &Answer<Vec<No
     }
     // A slave only starts if Docker answers.
     if slaves.is_some_and(|slaves| slaves.ready > 0 && slaves.ready >= slaves.desired) {
-        return Finding::Good("Docker answers on the nodes, because all slaves are ready".to_owned());
+        return Finding::Good("Docker is running on the nodes, because all slaves are ready".to_owned());
     }
     let nodes = nodes.as_ref().map_or(&[][..], Vec::as_slice);
     let runtimes = runtimes(nodes, &spec.slaves.pod);
@@ -189,13 +189,13 @@ fn docker(spec: &MesosCloudSpec, slaves: Option<&Members>, nodes: &Answer<Vec<No
         String::new()
     } else {
         format!(
-            "their pods run in {}, and Docker may run beside it. ",
+            "their pods run in {}, but Docker may be installed as well. ",
             runtimes.join(" and ")
         )
     };
     Finding::unknown(
         "whether the nodes have the Docker engine that slaves.engine: Node needs",
-        &format!("{known}With slaves.engine: Pod, they need none"),
+        &format!("{known}With slaves.engine: Pod, the nodes need no Docker"),
     )
 }
 
@@ -289,7 +289,7 @@ mod tests {
             (json!({}), None, &["docker"], "✓ the nodes have Docker"),
             (json!({}), None, &[], unknown),
             (json!({}), Some(slaves(1)), &["containerd"], unknown),
-            (json!({}), Some(slaves(2)), &["containerd"], "✓ Docker answers"),
+            (json!({}), Some(slaves(2)), &["containerd"], "✓ Docker is running"),
             (
                 json!({"engine": "Pod"}),
                 None,

@@ -37,8 +37,8 @@ pub fn enforced(sets: &[DaemonSet]) -> Finding {
     }
     Finding::unknown(
         "whether the cluster enforces NetworkPolicies",
-        "Kubernetes does not tell, and no network runs here that always does. If it does not, every pod of the cluster can reach \
-         the cloud's Marathon, and so has root on the slaves' nodes: ask the person who installed the network",
+        "found no CNI plugin that is known to enforce NetworkPolicies. If yours does not, every pod in the cluster can reach the cloud's \
+         Marathon, and so has root on the slaves' nodes: ask your cluster's administrator",
     )
 }
 

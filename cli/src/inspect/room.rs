@@ -154,7 +154,7 @@ pub fn room(spec: &MesosCloudSpec, mut nodes: Vec<Free<'_>>, grows: bool) -> Fin
     if let Some(pods) = members.iter().find(|pods| !place(pods, &mut nodes)) {
         let (block, each) = (pods.block, pods.each);
         lacking = Some(format!(
-            "no node has room for each pod of {block}, which requests {each}"
+            "not every pod of {block} fits on a node (each requests {each})"
         ));
         works = false;
     }
@@ -170,7 +170,7 @@ pub fn room(spec: &MesosCloudSpec, mut nodes: Vec<Free<'_>>, grows: bool) -> Fin
         ","
     };
     let remedy =
-        format!("{left} are left, and {lacking}: add a node{unless} or reduce the requests in the spec");
+        format!("{left} are free, and {lacking}: add a node{unless} or reduce the requests in the spec");
     if works || grows {
         Finding::Doubt(what, remedy)
     } else {
@@ -297,7 +297,7 @@ mod tests {
         // What another pod on the node `large` requests.
         for (spec, nodes, other, grows, expected) in [
             (json!({}), vec![&large], "0", false, ["✓", "room for the cloud"]),
-            (json!({}), vec![&large], "1500m", false, ["✗", "for each pod of"]),
+            (json!({}), vec![&large], "1500m", false, ["✗", "not every pod of"]),
             (
                 json!({}),
                 vec![&large],
@@ -305,7 +305,7 @@ mod tests {
                 true,
                 ["!", "unless an autoscaler"],
             ),
-            (json!({}), vec![&large], "3", false, ["✗", "for each pod of"]),
+            (json!({}), vec![&large], "3", false, ["✗", "not every pod of"]),
             (
                 json!({}),
                 vec![&large, &tiny],
@@ -327,7 +327,7 @@ mod tests {
                 true,
                 ["✗", "no node can run slaves"],
             ),
-            (tolerant, vec![&control], "0", false, ["✗", "for each pod of"]),
+            (tolerant, vec![&control], "0", false, ["✗", "not every pod of"]),
             (external, vec![&small], "0", false, ["✓", "room for the cloud"]),
         ] {
             let nodes: Vec<_> = nodes.into_iter().cloned().collect();

@@ -43,7 +43,7 @@ impl Subject {
         if let Some(chosen) = &selection.namespace {
             ensure!(
                 *chosen == namespace,
-                "{name} has its cloud in namespace {namespace}: leave out --namespace"
+                "the cloud in {name} is in namespace {namespace}: leave out --namespace"
             );
         }
         let clouds = Api::<MesosCloud>::namespaced(client.clone(), &namespace);
@@ -115,7 +115,7 @@ async fn selected(client: &Client, selection: &Selection) -> Result<Answer<Optio
         Ok(false) if selection.cloud.is_none() => Ok(None),
         Ok(_) => {
             let found = timeout(TIMEOUT, Cloud::find(client, selection)).await;
-            Ok(Some(found.context("the cluster does not answer")??.object))
+            Ok(Some(found.context("the cluster does not respond")??.object))
         }
         Err(why) => Err(why),
     })
@@ -169,7 +169,7 @@ pub fn read(text: &str, chosen: Option<&str>) -> Result<(MesosCloud, Vec<Namespa
     clouds.retain(|cloud| chosen.is_none_or(|chosen| cloud.name_any() == chosen));
     let cloud = match (clouds.pop(), clouds.is_empty()) {
         (Some(cloud), true) => cloud,
-        (None, _) if names.is_empty() => bail!("there is no MesosCloud in it"),
+        (None, _) if names.is_empty() => bail!("the file contains no MesosCloud"),
         _ => bail!("choose one of its clouds with --cloud: {}", names.join(", ")),
     };
     if let Err(broken) = cloud.validate_cel() {
@@ -181,7 +181,7 @@ pub fn read(text: &str, chosen: Option<&str>) -> Result<(MesosCloud, Vec<Namespa
     let namespace = cloud.namespace().unwrap_or_default();
     ensure!(
         namespace.chars().all(is_allowed),
-        "{namespace} is no name of a namespace"
+        "{namespace} is not a valid namespace name"
     );
     Ok((cloud, namespaces))
 }
@@ -227,7 +227,7 @@ mod tests {
             (
                 cloud("{name: blue, namespace: a/b}", "{}"),
                 None,
-                Err("a/b is no name"),
+                Err("a/b is not a valid"),
             ),
         ] {
             match (read(&text, chosen), expected) {

@@ -19,10 +19,10 @@ pub async fn version(client: &Client) -> Result<()> {
     let version = client
         .apiserver_version()
         .await
-        .context("the cluster does not answer")?;
+        .context("the cluster does not respond")?;
     ensure!(
         is_supported(&version),
-        "this cluster runs Kubernetes {}.{}, but the operator needs 1.{OLDEST} or newer: update the cluster first",
+        "this cluster runs Kubernetes {}.{}, but the operator needs 1.{OLDEST} or newer: upgrade the cluster first",
         version.major,
         version.minor
     );
@@ -64,14 +64,14 @@ fn installer(deployment: &Deployment) -> Option<String> {
         )
     } else if let Some(release) = annotation("meta.helm.sh/release-name") {
         return Some(format!(
-            "Helm has installed the operator: use `helm upgrade {release}` or `helm uninstall {release}`, with `-n {namespace}`"
+            "the operator was installed with Helm: use `helm upgrade {release}` or `helm uninstall {release}`, with `-n {namespace}`"
         ));
     } else {
         return (namespace != NAMESPACE)
-            .then(|| format!("an operator runs in namespace {namespace} already: uninstall it there first, its clouds keep running"));
+            .then(|| format!("an operator is already running in namespace {namespace}: uninstall it first; its clouds keep running"));
     };
     Some(format!(
-        "{tool} {name} has installed the operator: change it in its repository"
+        "the operator is managed by {tool} {name}: change it in that repository"
     ))
 }
 
@@ -84,7 +84,7 @@ pub async fn watched_namespace(client: &Client, name: &str) -> Result<()> {
     let namespaces = Api::<Namespace>::all(client.clone());
     ensure!(
         namespaces.get_opt(name).await.map_err(api_error)?.is_some(),
-        "namespace {name} does not exist: `kubectl create namespace {name}`, then install the operator"
+        "namespace {name} does not exist: run `kubectl create namespace {name}`, then install the operator"
     );
     Ok(())
 }
@@ -105,7 +105,8 @@ pub async fn permissions(client: &Client, objects: &[DynamicObject]) -> Result<(
             // Further lines list every permission that the account lacks.
             let reason = reason.lines().next().unwrap_or_default().trim_end_matches(':');
             bail!(
-                "nothing is installed, because this account cannot install all of it; an administrator of the cluster can: {reason}"
+                "nothing was installed, because this account lacks some of the permissions; ask a cluster administrator to install the \
+                 operator: {reason}"
             );
         }
     }

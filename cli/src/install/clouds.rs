@@ -14,7 +14,7 @@ pub async fn clouds(client: &Client) -> Result<Vec<MesosCloud>> {
         // In plain text, because the API server does not know the path.
         Err(Error::Api(status)) if status.code == 404 => Ok(Vec::new()),
         Err(error) => {
-            Err(api_error(error).context("nothing is changed, because it is unknown which clouds there are"))
+            Err(api_error(error).context("nothing was changed, because the clouds cannot be listed"))
         }
     }
 }

@@ -66,7 +66,8 @@ impl Installed {
         });
         ensure!(
             left.is_empty(),
-            "this would leave {} without an operator, which manages the clouds of one namespace or of all: {}. If you want that, run `kubectl mesos uninstall` first",
+            "this would leave {} without an operator, because the operator manages either one namespace or all of them: {}. If you want \
+             that, run `kubectl mesos uninstall` first",
             count(left.len()),
             names(&left)
         );

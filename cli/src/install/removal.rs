@@ -23,7 +23,7 @@ pub async fn wait_for_end(client: &Client) -> Result<()> {
         let uid = ending.uid().unwrap_or_default();
         let gone = await_condition(namespaces, NAMESPACE, conditions::is_deleted(&uid));
         timeout(END_TIMEOUT, gone).await.with_context(|| {
-            format!("namespace {NAMESPACE} does not end: `kubectl describe namespace {NAMESPACE}` shows why")
+            format!("timed out waiting for namespace {NAMESPACE} to be deleted: `kubectl describe namespace {NAMESPACE}` shows why")
         })??;
     }
     Ok(())
@@ -65,7 +65,7 @@ pub async fn remove_others(client: &Client, kept: &[DynamicObject]) -> Result<us
         match objects.delete(&name, &DeleteParams::default()).await {
             Ok(_) => removed += 1,
             Err(kube::Error::Api(status)) if status.is_not_found() => {}
-            Err(error) => return Err(api_error(error).context(format!("{name} is not removed"))),
+            Err(error) => return Err(api_error(error).context(format!("{name} cannot be deleted"))),
         }
     }
     Ok(removed)

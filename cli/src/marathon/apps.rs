@@ -25,7 +25,7 @@ pub fn id(text: &str) -> Result<String, &'static str> {
     if id.split('/').all(is_part) {
         return Ok(id.to_owned());
     }
-    Err("an id contains only lowercase letters, digits, dashes and dots, such as /shop/web")
+    Err("an app id can only contain lowercase letters, digits, dashes and dots, such as /shop/web")
 }
 
 /// An app of a Marathon.
@@ -125,7 +125,8 @@ pub async fn apps_of(cloud: &Cloud) -> Result<Vec<App>> {
 /// Reads the answer of Marathon's API, and finds the MarathonApp of each app.
 pub fn read(mut shown: Value, declared: &[MarathonApp]) -> Result<Vec<App>> {
     let apps = serde_json::from_value(shown.get_mut("apps").map(Value::take).unwrap_or_default());
-    let apps: Vec<Map<String, Value>> = apps.context("this is not a Marathon: its answer has no apps")?;
+    let apps: Vec<Map<String, Value>> =
+        apps.context("the server is not a Marathon: its response has no apps")?;
     let with_marathon_app = |shown| {
         let mut app = App::from(Value::Object(shown));
         let is_its_own = |declared: &&MarathonApp| {

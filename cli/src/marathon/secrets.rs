@@ -154,7 +154,7 @@ impl Secrets {
     pub fn explain(&self, has_secrets: bool) {
         if has_secrets && self.secrets.is_none() {
             eprintln!(
-                "variables that look like passwords were moved into Secrets: --secrets FILE writes these to a separate file, \
+                "variables that look like passwords were moved into Secrets: --secrets FILE writes the Secrets to a separate file, \
                  --plain-secrets leaves the variables in the apps"
             );
         }

@@ -9,7 +9,7 @@ use super::text::escaped_lines;
 /// How a command prints its answer.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Output {
-    /// Prints the answer for programs, with the fields below.
+    /// Prints the result in a machine-readable format, with the fields listed below.
     #[arg(short, long, value_name = "FORMAT")]
     output: Option<Format>,
 }

@@ -35,14 +35,14 @@ async fn a_cluster_is_checked_for_the_cloud_in_a_file() {
 ✓ pods and Services have IPv4 addresses
 ! not known: whether the nodes have room for the cloud
   nodes is forbidden: User "ann" cannot list resource "nodes"
-✓ StorageClass fast exists, and its disks can be enlarged
-✓ namespace estate admits privileged pods
+✓ StorageClass fast exists, and allows volume expansion
+✓ namespace estate allows privileged pods
 ✓ the nodes need no Docker, because each slave has its own (slaves.engine: Pod)
 ! not known: whether the cluster enforces NetworkPolicies
 "#;
     assert!(found.starts_with(expected), "{found}");
     // Neither the definitions nor the cloud are missed.
-    let end = "\nthe operator\n! no operator is installed: nobody creates clouds, or replaces members of those that run\n  \
+    let end = "\nthe operator\n! no operator is installed: no clouds are created, and no members of running clouds are replaced\n  \
                `kubectl mesos install` installs it\n";
     assert!(found.ends_with(end), "{found}");
     // Only a pod that the API server does not keep.
@@ -70,9 +70,9 @@ async fn a_cloud_is_checked_with_its_apps() {
     let found = String::from_utf8(output.stdout.clone()).unwrap();
     for expected in [
         "\nMesosCloud cloud in namespace estate\n",
-        "✗ no operator has looked at the cloud yet\n",
+        "✗ no operator has reconciled the cloud yet\n",
         "! no backups are scheduled\n",
-        "✗ no ZooKeeper member, and no Mesos master leads\n",
+        "✗ there is no leading ZooKeeper member, and no leading Mesos master\n",
         "taken over\\u0007\\u202e has 1 of 2 instances\n",
     ] {
         assert!(found.contains(expected), "{expected}: {found}");

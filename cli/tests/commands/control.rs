@@ -31,7 +31,7 @@ async fn they_only_change_the_annotation_that_they_are_about() {
             Some(json!({"mesoscloud.io/paused": "true"})),
             "kubectl mesos resume",
         ),
-        (&paused, &["pause"], None, "paused already"),
+        (&paused, &["pause"], None, "already paused"),
         (
             &paused,
             &["resume"],
@@ -56,7 +56,7 @@ async fn they_only_change_the_annotation_that_they_are_about() {
             &running,
             &["update", "--slaves"],
             Some(json!({"mesoscloud.io/update-slaves": "operator:2"})),
-            "Their tasks end",
+            "Their tasks will stop",
         ),
     ] {
         let api = api(annotations.clone()).await;

@@ -72,7 +72,7 @@ async fn a_name_has_to_be_valid_and_free() {
         (&["create", "taken"][..], "already has a MesosCloud taken"),
         (&["create", "Blue"], "metadata.name must start with a letter"),
         (&["create", "../x"], "metadata.name must start with a letter"),
-        (&["create", "-n", "a/b"], "a/b is no name of a namespace"),
+        (&["create", "-n", "a/b"], "a/b is not a valid namespace name"),
     ] {
         let output = api.command(arguments).output().await.unwrap();
         assert!(

@@ -36,7 +36,7 @@ async fn a_drained_node_is_named_with_the_way_back_before_its_slaves_leave() {
     let drained = printed(&cluster.command(&["drain", "old"]).output().await.unwrap());
     let lines: Vec<_> = drained.lines().collect();
     assert!(lines[0].contains("`kubectl mesos drain old --undo`"), "{drained}");
-    assert_eq!(lines[1..3], ["a has ended", "b has ended"]);
+    assert_eq!(lines[1..3], ["a has terminated", "b has terminated"]);
 }
 
 #[tokio::test]
@@ -50,7 +50,7 @@ async fn a_cloud_without_marathon_is_named_and_does_not_stop_force() {
     );
     assert_eq!(cluster.changes(), [""; 0]);
     let forced = cluster.command(&["drain", "old", "--force"]).output().await;
-    assert!(printed(&forced.unwrap()).contains("b has ended"));
+    assert!(printed(&forced.unwrap()).contains("b has terminated"));
 }
 
 #[tokio::test]

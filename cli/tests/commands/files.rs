@@ -149,7 +149,7 @@ async fn apps_run_on_kubernetes_as_in_marathon() {
             &[("bell.json", ON_NODE)],
             CONVERT,
             &[
-                "the ports 31500 to 31502 of its nodes",
+                "ports 31500 to 31502 on its nodes",
                 "containerPort: 31500",
                 "!containerPort: 80",
             ],
@@ -187,8 +187,8 @@ async fn an_export_explains_what_marathon_1_1_lacks() {
             EXPORT,
             &[
                 "does not set PORT_ADMIN: use PORT0",
-                "grind is called grind-2",
-                "STORE: no cloud can resolve store.marathon.l4lb",
+                "grind will be named grind-2",
+                "STORE: store.marathon.l4lb",
                 "container.linuxInfo: ",
                 "RELEASE: \"1.20\"",
                 "KEYSPACE: mill",
@@ -199,7 +199,12 @@ async fn an_export_explains_what_marathon_1_1_lacks() {
         (
             &[("buoy.json", ADDRESS)],
             EXPORT,
-            &["containerPort: 7000", "portIndex: 0", "only at the one", "!cmd"],
+            &[
+                "containerPort: 7000",
+                "portIndex: 0",
+                "only the port of its health check",
+                "!cmd",
+            ],
         ),
     ])
     .await;
@@ -227,7 +232,7 @@ async fn a_whole_repository_is_read_at_once() {
     ];
     let named: &[_] = &[
         "name: web",
-        "tidy.json: this is a job for Chronos",
+        "tidy.json: this is a Chronos job",
         "service.yaml, line 1: {{- if .Values.x }} is a placeholder",
         "app.json, line 2: $CPUS is a placeholder",
     ];
@@ -263,7 +268,7 @@ async fn a_whole_repository_is_read_at_once() {
         (
             environments,
             CONVERT,
-            &["--from apps/live, or convert them all with --to FOLDER"],
+            &["--from apps/live, or convert them all with --to DIRECTORY"],
         ),
     ])
     .await;

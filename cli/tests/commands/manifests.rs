@@ -115,7 +115,7 @@ async fn marathon_apps_among_other_files_are_read_or_named() {
                 "{apiVersion: v1, kind: marathonapp, metadata: {name: ../é}}",
             )],
             CONVERT,
-            &["MarathonApp ../é: a name has only"],
+            &["MarathonApp ../é: a name can only contain"],
         ),
         (
             &[("app.yaml", SAMPLE)],
@@ -129,7 +129,7 @@ async fn marathon_apps_among_other_files_are_read_or_named() {
         (
             &[("app.yaml", SAMPLE)],
             EXPORT,
-            &["error: apps/app.yaml: this is a MarathonApp already"],
+            &["error: apps/app.yaml: this is already a MarathonApp"],
         ),
         (
             &[("app.yaml", SAMPLE), ("hello.json", PLAIN)],
@@ -152,7 +152,7 @@ async fn marathon_apps_among_other_files_are_read_or_named() {
         (
             &[("a.yaml", "kind: MarathonApp\nspec: a: b"), ("hello.json", PLAIN)],
             CONVERT,
-            &["error: apps/a.yaml, line 2: this is not YAML"],
+            &["error: apps/a.yaml, line 2: invalid YAML"],
         ),
     ])
     .await;

@@ -25,7 +25,7 @@ async fn a_report_has_no_password_and_tells_what_is_missing() {
     for expected in [
         "- Secrets",
         "- cloud-master-0/master has not started: no log",
-        "- logs/cloud-master-1/master.log: nothing for 10 s",
+        "- logs/cloud-master-1/master.log: no data received for 10 s",
     ] {
         assert!(left_out.contains(expected), "{left_out}");
     }

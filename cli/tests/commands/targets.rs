@@ -129,7 +129,7 @@ async fn a_conversion_changes_no_meaning_silently() {
             &[
                 "port: 8080",
                 "!port: 0",
-                "\"/a:0\" names no valid port, so its Service has port 8080",
+                "\"/a:0\" does not contain a valid port, so its Service has port 8080",
             ],
         ),
         (&[("a.json", POD)], CONVERT, &["grep 'a b'"]),

@@ -167,7 +167,7 @@ async fn the_operator_comes_and_goes_and_clouds_stay() {
         (
             &kubeconfig,
             vec!["install", "--image", "a: b"],
-            "an image looks like",
+            "expected an image such as",
         ),
         (
             &kubeconfig,
@@ -175,8 +175,8 @@ async fn the_operator_comes_and_goes_and_clouds_stay() {
             "`kubectl create namespace nowhere`",
         ),
         (&kubeconfig, watching(SYSTEM), "its own namespace"),
-        (&dev, image.to_vec(), "an administrator of the cluster can"),
-        (&deputy, image.to_vec(), "an administrator of the cluster can"),
+        (&dev, image.to_vec(), "ask a cluster administrator"),
+        (&deputy, image.to_vec(), "ask a cluster administrator"),
     ] {
         let error = fails(kubeconfig, &arguments).await;
         assert!(error.contains(expected), "{arguments:?}: {error}");
@@ -255,7 +255,7 @@ async fn the_operator_comes_and_goes_and_clouds_stay() {
     ] {
         let refusal = fails(&kubeconfig, &arguments).await;
         assert!(
-            refusal.contains("would end 1 cloud ") && refusal.contains("estate/blue"),
+            refusal.contains("would delete 1 cloud ") && refusal.contains("estate/blue"),
             "{refusal}"
         );
         assert_lives(&clouds).await;

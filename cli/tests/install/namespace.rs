@@ -25,7 +25,7 @@ async fn a_namespace_stays_while_somebody_has_things_there() {
     let namespaces = Api::<Namespace>::all(client);
 
     let told = succeeds(&kubeconfig, &["uninstall"]).await;
-    let reason = "because other things are in it: ConfigMap notes\n";
+    let reason = "because it contains other objects: ConfigMap notes\n";
     assert!(told.contains(reason), "{told}");
     maps.get("notes").await.unwrap();
 

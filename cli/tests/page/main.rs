@@ -38,7 +38,7 @@ fn the_page_follows_a_cloud_on_any_screen() -> Result {
         let old = cloud.mesos_leader().await?.name;
         cloud.delete_pod(&old, true).await?;
         let another_leads = format!(
-            "[...document.querySelectorAll('.leader')].some(e => /^cloud-master-. leads since/.test(e.innerText) && !e.innerText.startsWith('{old}'))"
+            "[...document.querySelectorAll('.leader')].some(e => /^cloud-master-. leader since/.test(e.innerText) && !e.innerText.startsWith('{old}'))"
         );
         page.wait_until(&another_leads).await?;
         page.wait_until("document.querySelector('h1 .good')?.innerText === 'ready'")

@@ -304,7 +304,7 @@ async fn the_links_of_the_original_and_of_this_page_lead_to_their_apps() -> Resu
     page.wait_until("document.querySelector('[aria-current=true]')?.id === 'task:shop_web.2'")
         .await?;
     page.evaluate("location.hash = '/deployments'").await?;
-    page.wait_until(&shows("No deployment is under way")).await?;
+    page.wait_until(&shows("No deployment is in progress")).await?;
     for (link, title) in [
         ("/apps/%2Fshop%2Fweb", "Marathon: /shop/web"),
         ("/apps?filterText=web", "Marathon"),

@@ -47,7 +47,7 @@ impl Url {
         let path = Path::parse(path).ok().filter(|_| has_bucket);
         Ok(Self {
             bucket: bucket.to_owned(),
-            path: path.with_context(|| format!("{text} is not s3://BUCKET/PATH"))?,
+            path: path.with_context(|| format!("{text} does not have the form s3://BUCKET/PATH"))?,
         })
     }
 
@@ -110,8 +110,8 @@ impl Bucket {
         }
         ensure!(
             has_credentials,
-            "there are no credentials for the bucket {}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_ENDPOINT_URL unless it \
-             is Amazon's",
+            "there are no credentials for the bucket {}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_ENDPOINT_URL unless the \
+             bucket is in Amazon S3",
             url.bucket
         );
         // Editors and `echo` add a newline at the end.
@@ -139,7 +139,7 @@ impl Bucket {
             let value = builder.get_config_value(&key).unwrap_or_default();
             ensure!(
                 is_one_word(&value),
-                "{name} has a space or another character that it cannot have: correct it"
+                "{name} contains a space or another invalid character: correct it"
             );
         }
         let uses_tls = endpoint.is_none_or(|endpoint| !endpoint.starts_with("http://"));
@@ -207,7 +207,7 @@ impl Bucket {
         let mut parts = self.store.get(&url.path).await.map_err(explained)?.into_stream();
         while let Some(part) = parts.try_next().await.map_err(explained)? {
             let written = file.write_all(&part);
-            written.context("there is no room for it: name another directory in the variable TMPDIR")?;
+            written.context("there is no room to download it: set TMPDIR to another directory")?;
         }
         Ok(())
     }
@@ -236,7 +236,7 @@ impl Bucket {
             }
             Some(code @ ("InvalidAccessKeyId" | "SignatureDoesNotMatch" | "ExpiredToken")) => {
                 anyhow!(
-                    "the store does not accept the credentials ({code}): correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+                    "the object store does not accept the credentials ({code}): correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
                 )
             }
             Some("AccessDenied") => anyhow!(
@@ -248,11 +248,12 @@ impl Bucket {
                 )
             }
             None if error.chain().any(<dyn std::error::Error>::is::<HttpError>) => anyhow!(
-                "the store does not respond ({}): check that it runs, and its address in backup.s3.endpoint or AWS_ENDPOINT_URL",
+                "the object store does not respond ({}): check that it is running, and check its address in backup.s3.endpoint or \
+                 AWS_ENDPOINT_URL",
                 error.root_cause()
             ),
             _ => anyhow!(
-                "the store has failed, so check its log and its free space: {}",
+                "the object store reported an error, so check its log and its free space: {}",
                 error.root_cause()
             ),
         }

@@ -32,7 +32,7 @@ impl Place {
                 let object = Url::parse(url)?;
                 ensure!(
                     object.names_object() && !url.ends_with('/'),
-                    "name the archive too, as in s3://BUCKET/cloud.tar.gz"
+                    "the URL must include the archive's name, as in s3://BUCKET/cloud.tar.gz"
                 );
                 Self::Object(object)
             }
@@ -79,7 +79,7 @@ impl Place {
             Self::Pipe => {
                 ensure!(
                     !io::stdout().is_terminal(),
-                    "an archive is not written to a terminal: redirect the output, or name a file"
+                    "cannot write an archive to a terminal: redirect the output, or name a file"
                 );
                 false
             }
@@ -125,9 +125,9 @@ impl Place {
             Self::Pipe => {
                 ensure!(
                     !io::stdin().is_terminal(),
-                    "an archive is not read from a terminal: redirect the input, or name a file"
+                    "cannot read an archive from a terminal: redirect the input, or name a file"
                 );
-                Archive::read(&"the input", io::stdin()).await
+                Archive::read(&"standard input", io::stdin()).await
             }
             Self::Object(url) => {
                 let mut file = tempfile::tempfile().with_context(unreadable)?;

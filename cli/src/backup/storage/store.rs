@@ -46,7 +46,9 @@ impl<'a> Store<'a> {
             (Some(s3), _) => Location::Bucket(Url::parse(&s3.url)?.join(&namespace).join(&name)),
             (None, Some(_)) if is_in_job => Location::Directory(directory),
             (None, Some(claim)) => Location::Claim(claim.clone(), directory),
-            (None, None) => bail!("this release does not know the place in spec.backup: use a newer one"),
+            (None, None) => {
+                bail!("this release does not support the destination in spec.backup: use a newer release")
+            }
         };
         let keep = usize::try_from(setting.keep)?;
         Ok(Self {
@@ -101,14 +103,19 @@ impl<'a> Store<'a> {
                 let file = file.with_context(|| format!("{name} cannot be read from {self}"))?;
                 Archive::read(&name, file).await
             }
-            (_, place) => place.context("it has no place")?.read(Some(self.cloud)).await,
+            (_, place) => {
+                place
+                    .context("the archive's location is unknown")?
+                    .read(Some(self.cloud))
+                    .await
+            }
         }
     }
 
     /// Reads a new archive back, and only then deletes those that are too old.
     pub async fn prune(&self, new: &str) -> Result<()> {
         let verified = self.read(new).await;
-        verified.context("the new archive cannot be read back, so no older one is deleted")?;
+        verified.context("the new archive cannot be read back, so no older archive was deleted")?;
         for entry in retention::expired(&self.list().await?, new, self.keep) {
             let deleted = match self.place(&entry.name) {
                 Some(Place::Object(url)) => Bucket::open(&url, Some(self.cloud)).await?.delete(&url).await,
@@ -116,7 +123,10 @@ impl<'a> Store<'a> {
                 Some(Place::Pipe) | None => continue,
             };
             deleted.with_context(|| {
-                format!("{new} is written, but the older {} cannot be deleted", entry.name)
+                format!(
+                    "{new} was written, but the older archive {} cannot be deleted",
+                    entry.name
+                )
             })?;
         }
         Ok(())

@@ -35,7 +35,7 @@ pub fn delete_leftovers(folder: &Path) {
         let file = OpenOptions::new().write(true).open(entry.path());
         if file.is_ok_and(|file| file.try_lock().is_ok() && remove_file(entry.path()).is_ok()) {
             let name = escaped(&name.to_string_lossy());
-            eprintln!("deleted {name}, which an interrupted backup has left");
+            eprintln!("deleted {name}, which an interrupted backup left behind");
         }
     }
 }

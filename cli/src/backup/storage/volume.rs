@@ -79,7 +79,7 @@ impl<'a> Reader<'a> {
             let running = await_condition(pods.clone(), &name, conditions::is_pod_running());
             timeout(START_TIMEOUT, running).await.with_context(|| {
                 let claim = self.claim;
-                format!("the pod that reads it does not start: check that the claim {claim} exists, and that no other node uses it")
+                format!("the pod that reads the volume has not started: check that the claim {claim} exists, and that no other node uses it")
             })??;
             let program = [PROGRAM, "volume", command, &path.to_string_lossy()];
             self.cloud
@@ -99,7 +99,7 @@ impl<'a> Reader<'a> {
         let job = schedule.spec.and_then(|spec| spec.job_template.spec);
         let mut spec = job
             .and_then(|job| job.template.spec)
-            .context("the CronJob has no pod")?;
+            .context("the CronJob has no pod template")?;
         spec.automount_service_account_token = Some(false);
         for container in &mut spec.containers {
             container.command = Some([PROGRAM, "volume", "wait"].map(String::from).into());

@@ -19,8 +19,8 @@ use crate::output::text::escaped;
 /// Options of `check`.
 #[derive(Debug, Args)]
 pub struct Check {
-    /// Checks the cluster for the MesosCloud in this YAML file, which need not exist yet. Without it, the cluster is checked for the
-    /// selected cloud, or for one with the default settings. Images are not checked: a cloud's conditions say if one cannot be pulled.
+    /// Checks whether the cluster can run the MesosCloud in this YAML file; the cloud need not exist yet. Default: the selected cloud, or a
+    /// cloud with the default settings. Images are not checked: a cloud's conditions report images that cannot be pulled.
     #[arg(short, long)]
     file: Option<PathBuf>,
 }
@@ -30,7 +30,7 @@ impl Check {
     pub async fn run(&self, selection: &Selection) -> Result<()> {
         let client = selection.client().await?;
         let version = answer(client.apiserver_version()).await;
-        let version = version.map_err(|why| anyhow!("the cluster does not answer: {why}"))?;
+        let version = version.map_err(|why| anyhow!("the cluster does not respond: {why}"))?;
         let subject = match &self.file {
             Some(file) => Subject::in_file(file, &client, selection).await?,
             None => Subject::in_cluster(&client, selection).await?,
@@ -58,7 +58,10 @@ impl Check {
                 let title = format!("{} in namespace {}", subject.name, subject.namespace);
                 print(&title, Box::pin(state::check(&client, cloud)).await);
             }
-            Err(why) => print("the cloud", vec![Finding::unknown("how the cloud is", &why)]),
+            Err(why) => print(
+                "the cloud",
+                vec![Finding::unknown("the state of the cloud", &why)],
+            ),
         }
         ensure!(bad == 0, "{bad} of {all} checks failed");
         Ok(())

@@ -29,7 +29,7 @@ pub async fn check(client: &Client, namespace: &str) -> Vec<Finding> {
     );
     let mut findings = match &deployments {
         Ok(found) if found.items.is_empty() => vec![Finding::Doubt(
-            "no operator is installed: nobody creates clouds, or replaces members of those that run"
+            "no operator is installed: no clouds are created, and no members of running clouds are replaced"
                 .to_owned(),
             "`kubectl mesos install` installs it".to_owned(),
         )],
@@ -47,7 +47,7 @@ pub async fn check(client: &Client, namespace: &str) -> Vec<Finding> {
             Ok(None) if !is_installed => {}
             Ok(installed) => findings.push(definition(ours, installed.as_ref())),
             Err(why) => findings.push(Finding::unknown(
-                &format!("whether the definition of {kind} is that of this release"),
+                &format!("whether the {kind} CRD matches this release"),
                 &why,
             )),
         }
@@ -64,13 +64,13 @@ fn operator(deployment: &Deployment, namespace: &str) -> Finding {
     let available = status.and_then(|status| status.available_replicas);
     if available.unwrap_or_default() == 0 {
         return Finding::Bad(
-            format!("the operator in namespace {own} does not run"),
+            format!("the operator in namespace {own} is not running"),
             format!("`kubectl describe deployments,pods -n {own}` shows why"),
         );
     }
     match installed.watched() {
         Some(watched) if watched != namespace => Finding::Bad(
-            format!("the operator only looks after the clouds of namespace {watched}, not {namespace}"),
+            format!("the operator only manages the clouds in namespace {watched}, not {namespace}"),
             format!("create the cloud in {watched}, or install the operator again with --watch-namespace ''"),
         ),
         _ => Finding::Good(format!(
@@ -85,8 +85,8 @@ fn definition(ours: &CustomResourceDefinition, installed: Option<&CustomResource
     let kind = &ours.spec.names.kind;
     let Some(installed) = installed else {
         return Finding::Bad(
-            format!("the cluster has no definition of {kind}"),
-            "install the operator again: its definitions come with it".to_owned(),
+            format!("the cluster has no {kind} CRD"),
+            "install the operator again: it includes the CRDs".to_owned(),
         );
     };
     let (ours, installed) = (json!(ours), json!(installed));
@@ -97,21 +97,21 @@ fn definition(ours: &CustomResourceDefinition, installed: Option<&CustomResource
     };
     if !missing.is_empty() {
         return Finding::Doubt(
-            format!("the definition of {kind} is older than this program: it lacks {}", named(&missing)),
-            "install this release of the operator, or its definitions if only they were left out: the API server drops these fields"
+            format!("the {kind} CRD is older than this program: it lacks {}", named(&missing)),
+            "install this release of the operator, or just its CRDs if they were skipped: until then, the API server drops these fields"
                 .to_owned(),
         );
     }
     if !newer.is_empty() {
         return Finding::Doubt(
             format!(
-                "the definition of {kind} is newer than this program: it also has {}",
+                "the {kind} CRD is newer than this program: it also has {}",
                 named(&newer)
             ),
-            "use the `kubectl mesos` of the operator's release".to_owned(),
+            "use the `kubectl mesos` from the same release as the operator".to_owned(),
         );
     }
-    Finding::Good(format!("the definition of {kind} is that of this release"))
+    Finding::Good(format!("the {kind} CRD matches this release"))
 }
 
 #[cfg(test)]
@@ -130,9 +130,9 @@ mod tests {
             (
                 1,
                 "other",
-                "✗ the operator only looks after the clouds of namespace other",
+                "✗ the operator only manages the clouds in namespace other",
             ),
-            (0, "", "✗ the operator in namespace system does not run"),
+            (0, "", "✗ the operator in namespace system is not running"),
         ] {
             let variable = json!({"name": "MESOSCLOUD_WATCH_NAMESPACE", "value": watched});
             let container = json!({"name": "operator", "image": "operator:1", "env": [variable]});
@@ -153,17 +153,17 @@ mod tests {
         spec["properties"]["updates"]["properties"] = json!({});
         let older = serde_json::from_value(older).unwrap();
         for (ours, installed, expected) in [
-            (&ours, Some(&ours), "✓ the definition of MesosCloud is"),
-            (&ours, None, "✗ the cluster has no definition of MesosCloud"),
+            (&ours, Some(&ours), "✓ the MesosCloud CRD matches"),
+            (&ours, None, "✗ the cluster has no MesosCloud CRD"),
             (
                 &ours,
                 Some(&older),
-                "! the definition of MesosCloud is older than this program: it lacks spec.updates.",
+                "! the MesosCloud CRD is older than this program: it lacks spec.updates.",
             ),
             (
                 &older,
                 Some(&ours),
-                "! the definition of MesosCloud is newer than this program: it also has spec.updates.",
+                "! the MesosCloud CRD is newer than this program: it also has spec.updates.",
             ),
         ] {
             let found = definition(ours, installed).to_string();

@@ -88,16 +88,16 @@ fn whole(status: &MesosCloudStatus) -> Vec<Finding> {
     let conditions = &status.conditions;
     if conditions.is_empty() {
         return vec![Finding::Bad(
-            "no operator has looked at the cloud yet".to_owned(),
-            "install one, or see above what it lacks".to_owned(),
+            "no operator has reconciled the cloud yet".to_owned(),
+            "install the operator, or see its problems above".to_owned(),
         )];
     }
     let what = |condition: &Condition| {
         Some(match condition.type_.as_str() {
-            "Stalled" => "the operator cannot go on without you",
+            "Stalled" => "the operator cannot continue until you act",
             "Ready" => "the cloud is not ready",
             "Reconciling" => "the operator is changing the cloud",
-            UPDATE_AVAILABLE => "the operator has newer pods for the cloud",
+            UPDATE_AVAILABLE => "an update is available for the cloud's pods",
             _ => return None,
         })
     };
@@ -139,11 +139,11 @@ fn leaders(status: &MesosCloudStatus, has_members: bool) -> Finding {
         }
     }
     if missing.is_empty() {
-        return Finding::Good(format!("these members lead: {}", leading.join(", ")));
+        return Finding::Good(format!("the leaders are {}", leading.join(", ")));
     }
     Finding::Bad(
-        format!("no {} leads", missing.join(", and no ")),
-        "wait some seconds for the election. If nobody leads then, `kubectl mesos status --watch` shows what is missing"
+        format!("there is no leading {}", missing.join(", and no leading ")),
+        "wait a few seconds for the election. If there is still no leader, `kubectl mesos status --watch` shows what is missing"
             .to_owned(),
     )
 }
@@ -161,7 +161,7 @@ fn backups(cloud: &MesosCloud) -> Finding {
     let time = |result: &BackupResult| result.time.0.strftime("%F %T UTC").to_string();
     match (results.current_failure(), &results.last_success) {
         (Some(failure), _) => Finding::Bad(
-            format!("the backup at {} has failed", time(failure)),
+            format!("the backup at {} failed", time(failure)),
             failure.message.clone(),
         ),
         (None, Some(success)) => Finding::Good(format!("the last backup was made at {}", time(success))),
@@ -200,7 +200,7 @@ fn apps(declared: Answer<Vec<MarathonApp>>, others: Answer<Vec<Running>>) -> Vec
             count += declared.len();
             troubled.extend(declared.iter().filter_map(declared_trouble));
         }
-        Err(why) => unknown.push(Finding::unknown("whether the MarathonApps run", &why)),
+        Err(why) => unknown.push(Finding::unknown("whether the MarathonApps are running", &why)),
     }
     match others {
         Ok(others) => {
@@ -211,26 +211,26 @@ fn apps(declared: Answer<Vec<MarathonApp>>, others: Answer<Vec<Running>>) -> Vec
             troubled.extend(lacking.map(|(id, serving, instances)| {
                 Finding::Doubt(
                     format!("{id} has {serving} of {instances} instances"),
-                    "`kubectl mesos ui` leads to Marathon's page, which shows why".to_owned(),
+                    "`kubectl mesos ui` links to Marathon's web UI, which shows why".to_owned(),
                 )
             }));
         }
         Err(why) => unknown.push(Finding::unknown(
-            "whether the apps without a MarathonApp run",
+            "whether the apps without a MarathonApp are running",
             &why,
         )),
     }
     if troubled.is_empty() && unknown.is_empty() {
         return vec![Finding::Good(match count {
             0 => "there are no apps yet".to_owned(),
-            count => format!("all apps run: {count}"),
+            count => format!("all apps are running: {count}"),
         })];
     }
     let more = troubled.len().saturating_sub(LISTED);
     troubled.truncate(LISTED);
     if more > 0 {
         troubled.push(Finding::Doubt(
-            format!("{more} more apps do not run"),
+            format!("{more} more apps are not ready"),
             "`kubectl mesos apps` lists them all".to_owned(),
         ));
     }
@@ -244,8 +244,8 @@ fn declared_trouble(app: &MarathonApp) -> Option<Finding> {
     let name = app.name_any();
     let Some(ready) = conditions.find(|condition| condition.type_ == "Ready") else {
         return Some(Finding::Doubt(
-            format!("no operator has looked at the MarathonApp {name} yet"),
-            "wait some seconds, or see above whether an operator runs".to_owned(),
+            format!("no operator has reconciled the MarathonApp {name} yet"),
+            "wait a few seconds, or see above whether the operator is running".to_owned(),
         ));
     };
     is_problem(ready).then(|| {
@@ -298,8 +298,8 @@ mod tests {
         assert_eq!(
             lines(whole(&status)),
             [
-                format!("✗ the operator cannot go on without you (DiskFull)\n  {full}"),
-                "! the operator has newer pods for the cloud (MadeByAnotherOperator)\n  approve it"
+                format!("✗ the operator cannot continue until you act (DiskFull)\n  {full}"),
+                "! an update is available for the cloud's pods (MadeByAnotherOperator)\n  approve it"
                     .to_owned(),
             ]
         );
@@ -314,9 +314,13 @@ mod tests {
         let leader = |name: &str| json!({"name": name, "address": "10.0.0.1:1"});
         let two = json!({"mesos": leader("master-0"), "marathon": leader("marathon-1")});
         for (found, has_members, expected) in [
-            (&two, false, "✓ these members lead: master-0, marathon-1"),
+            (&two, false, "✓ the leaders are master-0, marathon-1"),
             (&two, true, "✗ no ZooKeeper member leads"),
-            (&json!({}), false, "✗ no Mesos master, and no Marathon leads"),
+            (
+                &json!({}),
+                false,
+                "✗ there is no leading Mesos master, and no leading Marathon",
+            ),
         ] {
             let status = serde_json::from_value(json!({"leaders": found})).unwrap();
             let found = leaders(&status, has_members).to_string();
@@ -338,7 +342,11 @@ mod tests {
         let forbidden = || Err("forbidden".to_owned());
         for (declared, others, expected) in [
             (Ok(vec![]), Ok(vec![]), &["✓ there are no apps yet"][..]),
-            (Ok(vec![app("True")]), Ok(vec![other(2)]), &["✓ all apps run: 2"]),
+            (
+                Ok(vec![app("True")]),
+                Ok(vec![other(2)]),
+                &["✓ all apps are running: 2"],
+            ),
             (
                 Ok(vec![app("False")]),
                 Ok(vec![other(1)]),

@@ -45,12 +45,12 @@ async fn responses(cloud: &Cloud) -> Result<Responses> {
 fn findings(obstacles: Vec<Obstacle>, is_wanted: bool) -> Vec<Finding> {
     if obstacles.is_empty() {
         return vec![Finding::Good(
-            "MesosCloud's Marathon can take the original's apps over".to_owned(),
+            "MesosCloud's Marathon can take over the original's apps".to_owned(),
         )];
     }
     let finding = |obstacle: Obstacle| {
         let what = format!(
-            "{} stands in the way of a takeover",
+            "{} blocks a takeover",
             obstacle.app.as_deref().unwrap_or("Marathon")
         );
         if is_wanted && !obstacle.is_transient {
@@ -79,7 +79,7 @@ mod tests {
                 .map(|finding| matches!(finding, Finding::Bad(..)))
                 .collect();
             assert_eq!(fail, expected);
-            assert!(found[0].to_string().contains("/a stands in the way"));
+            assert!(found[0].to_string().contains("/a blocks"));
         }
         assert!(matches!(findings(Vec::new(), true)[..], [Finding::Good(_)]));
     }

@@ -43,7 +43,7 @@ pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut
             }
             _ => {
                 remarks.push(format!(
-                    "the constraint {} has no equivalent: choose its nodes with affinity",
+                    "the constraint {} has no equivalent: use affinity to choose the nodes",
                     json!(constraint)
                 ));
                 continue;
@@ -51,11 +51,12 @@ pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut
         }
         if key == constraint.field {
             remarks.push(format!(
-                "the nodes need the label {key}, like the attribute of the slaves"
+                "the nodes need the label {key}, in place of the slaves' attribute"
             ));
         } else if let Some(slaves) = slaves.filter(|_| key == "kubernetes.io/hostname") {
             remarks.push(format!(
-                "it names the Mesos slave {slaves}: replace that by the label {key} of the slave's node, otherwise no node matches"
+                "a constraint names the Mesos slave {slaves}: replace that with the value of the label {key} on the slave's node, or no \
+                 node will match"
             ));
         }
     }

@@ -39,7 +39,7 @@ impl<'a> Credentials<'a> {
         let declared = self.app.secrets.get(name);
         let (secret, source) = (&self.secret, declared.map_or(name, |declared| &declared.source));
         let remark = format!(
-            "the entry {key} of the Secret {secret}, which you have to create: it was Marathon's secret {source}"
+            "the key {key} of the Secret {secret}, which you have to create: it was Marathon's secret {source}"
         );
         Entry { secret, key, remark }
     }
@@ -67,7 +67,7 @@ pub fn set_pull_secrets(pod: &mut Value, container: &Container, remarks: &mut Ve
     let server = server.unwrap_or("https://index.docker.io/v1/");
     pod["imagePullSecrets"] = json!([{"name": REGISTRY}]);
     remarks.push(format!(
-        "its registry asks for a password: kubectl create secret docker-registry {REGISTRY} --docker-server={server} \
-         --docker-username=… --docker-password=…"
+        "its registry requires a password: kubectl create secret docker-registry {REGISTRY} --docker-server={server} --docker-username=… \
+         --docker-password=…"
     ));
 }

@@ -60,8 +60,8 @@ impl<'a> Folder<'a> {
         }
         let old: Vec<_> = old.iter().map(|path| path.display().to_string()).collect();
         list(
-            "these files are from an earlier conversion: delete those whose apps are gone or have another file now, because kubectl apply \
-             would create their objects again",
+            "these files are from an earlier conversion: delete those whose apps no longer exist or now have another file, or kubectl \
+             apply will create their objects again",
             &old,
         );
         Ok(())
@@ -79,7 +79,7 @@ fn replace_file(path: &Path, yaml: &str) -> Result<()> {
     if let Ok(known) = read_to_string(path) {
         ensure!(
             is_ours(&known),
-            "{shown} was not written by this command: choose another folder"
+            "{shown} was not written by this command: choose another directory"
         );
     }
     let folder = path.parent().unwrap_or(path);

@@ -71,7 +71,7 @@ pub fn ingress(
         format!("the load balancers with HAPROXY_GROUP {}", groups.join(" and "))
     };
     remarks.push(format!(
-        "its Ingress for {names} replaces {balancer}: lead the name to an Ingress controller that only the same clients reach, and add \
+        "its Ingress for {names} replaces {balancer}: point DNS at an Ingress controller that only the same clients can reach, and add \
          spec.tls for HTTPS"
     ));
     let rules = hosts.into_iter().map(|(host, paths)| {
@@ -122,13 +122,13 @@ fn marathon_lb(app: &App, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Rout
             routes.push(route);
         } else {
             remarks.push(format!(
-                "marathon-lb served its port {index} under names that an Ingress cannot have: write one"
+                "marathon-lb served its port {index} under host names or paths that are not valid in an Ingress: write the Ingress yourself"
             ));
         }
     }
     if !balanced.is_empty() {
         remarks.push(format!(
-            "marathon-lb served it at {}: add type: LoadBalancer to the spec of its Service for clients outside of the cluster",
+            "marathon-lb served it at {}: add type: LoadBalancer to the spec of its Service for clients outside the cluster",
             listed(&balanced)
         ));
     }
@@ -182,7 +182,7 @@ fn traefik(app: &App, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Route> {
                         ..route
                     }),
                     _ => remarks.push(format!(
-                        "the rule {value} of Traefik has no equivalent: write an Ingress"
+                        "the Traefik rule {value} has no equivalent: write an Ingress"
                     )),
                 }
             }
@@ -194,7 +194,10 @@ fn traefik(app: &App, ports: &[Port], remarks: &mut Vec<String>) -> Vec<Route> {
         }
     }
     if !has_rule {
-        remarks.push("Traefik served it under a name of its own domain: write an Ingress for it".to_owned());
+        remarks.push(
+            "Traefik served it under a host name in Traefik's default domain: write an Ingress for it"
+                .to_owned(),
+        );
     }
     add_others(&others, remarks);
     routes
@@ -251,7 +254,7 @@ fn is_valid(route: &Route) -> bool {
 fn add_others(labels: &[&str], remarks: &mut Vec<String>) {
     if !labels.is_empty() {
         remarks.push(format!(
-            "no Ingress has {}: look for an annotation of your Ingress controller",
+            "an Ingress has no equivalent of {}: look for a matching annotation of your Ingress controller",
             labels.join(", ")
         ));
     }

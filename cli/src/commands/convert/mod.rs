@@ -46,9 +46,9 @@ pub struct Convert {
     source: Source,
     #[command(flatten)]
     secrets: Secrets,
-    /// Writes a file for each app to this folder, instead of standard output. Environments with their own versions of the same apps, such
-    /// as production and staging, get their own folders below it, also for --secrets.
-    #[arg(long, value_name = "FOLDER")]
+    /// Writes a file for each app to this directory, instead of standard output. Environments with their own versions of the same apps,
+    /// such as production and staging, each get a subdirectory, here and below --secrets.
+    #[arg(long, value_name = "DIRECTORY")]
     to: Option<PathBuf>,
 }
 
@@ -79,7 +79,7 @@ impl Convert {
             );
         } else {
             let apps = only(self.source.environments(selection, Manifests::Read).await?);
-            let apps = apps.map_err(|error| anyhow!("{error}, or convert them all with --to FOLDER"))?;
+            let apps = apps.map_err(|error| anyhow!("{error}, or convert them all with --to DIRECTORY"))?;
             let outputs = self.convert(&apps, &mut obstacles);
             let secrets: Vec<_> = outputs
                 .iter()

@@ -22,7 +22,7 @@ pub fn set_probes(container: &mut Value, app: &App, ports: &[Port], remarks: &mu
         );
     }
     if check.ignore_http1xx == Some(true) {
-        remarks.push("an answer with a status of 100 to 199 now counts as a failed health check".to_owned());
+        remarks.push("a response with a status of 100 to 199 now counts as a failed health check".to_owned());
     }
     if check.ip_protocol == IpProtocol::V6 {
         remarks.push("its health check used IPv6, and now uses the first address of the pod".to_owned());
@@ -35,7 +35,8 @@ pub fn set_probes(container: &mut Value, app: &App, ports: &[Port], remarks: &mu
         (_, None) => {
             remarks.push(match check.port {
                 None => "its health check is left out, because the app does not define the port".to_owned(),
-                Some(port) => format!("its health check is left out, because it uses port {port} of the node, which belongs to none of the app's ports"),
+                Some(port) => format!("its health check is left out, because it uses port {port} of the node, which is not one of the \
+                     app's ports"),
             });
             return;
         }

@@ -15,7 +15,7 @@ pub fn on_fields(app: &App) -> Vec<String> {
     let roles = app.accepted_resource_roles.as_deref().unwrap_or_default();
     let (on_roles, on_limits) = (
         format!(
-            "it ran on slaves with the roles {}: choose its nodes with nodeSelector",
+            "it ran on slaves with the roles {}: use nodeSelector to choose the nodes",
             json!(roles)
         ),
         format!(
@@ -47,11 +47,11 @@ pub fn on_fields(app: &App) -> Vec<String> {
         (app.resource_limits.is_some(), &on_limits),
         (
             app.unreachable_strategy != UnreachableStrategy::default(),
-            "unreachableStrategy is left out: tolerations set how long pods stay on a lost node",
+            "unreachableStrategy is left out: use tolerations to set how long pods stay on a lost node",
         ),
         (
             app.user.is_some(),
-            "it runs as the image's user: securityContext.runAsUser sets another one, by number",
+            "it runs as the image's user: for another user, set securityContext.runAsUser to a numeric id",
         ),
     ];
     let applying = all.into_iter().filter(|(applies, _)| *applies);
@@ -97,21 +97,21 @@ pub fn on_ports(workload: &Workload) -> Vec<String> {
     let node_ports: Vec<_> = node_ports.filter(|port| *port > 0).collect();
     if !node_ports.is_empty() {
         remarks.push(format!(
-            "it was reached at {} of its nodes, and is now reached through its Service: hostPort would keep that",
+            "clients must now use its Service instead of {} on its nodes: set hostPort to keep the old address",
             listed(&node_ports)
         ));
     }
     for (index, (declared, port)) in workload.declared_ports.iter().zip(&workload.ports).enumerate() {
         let invalid = |name: &str, value: &Value| {
             format!(
-                "the label {name}: {value} names no valid port, so its Service has port {}",
+                "the label {name}: {value} does not contain a valid port, so its Service has port {}",
                 port.service
             )
         };
         for (name, value) in &declared.labels {
             if !name.starts_with(VIP) {
                 remarks.push(format!(
-                    "the label {name}: {value} of its port is left out, because it is now reached through its Service"
+                    "the label {name}: {value} of its port is left out, because clients now use its Service"
                 ));
             } else if virtual_address(value).is_none_or(|(_, port)| port.is_none()) {
                 remarks.push(invalid(name, value));
@@ -141,7 +141,7 @@ pub fn listed(ports: &[u64]) -> String {
         }
     };
     let ranges: Vec<_> = ranges.iter().map(range).collect();
-    let start = if ports.len() == 1 { "port" } else { "the ports" };
+    let start = if ports.len() == 1 { "port" } else { "ports" };
     format!("{start} {}", ranges.join(", "))
 }
 
@@ -163,7 +163,7 @@ pub fn annotations(app: &App, remarks: &mut Vec<String>) -> Value {
             annotations[name] = json!(value);
         } else {
             remarks.push(format!(
-                "the label {name:?} is left out, because no annotation can have this name"
+                "the label {name:?} is left out, because that is not a valid name for an annotation"
             ));
         }
     }

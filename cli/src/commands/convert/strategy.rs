@@ -18,8 +18,8 @@ pub fn strategy(app: &App, has_disk: bool, remarks: &mut Vec<String>) -> Value {
         .is_some_and(|value| value.eq_ignore_ascii_case("true"));
     if is_single {
         remarks.push(
-            "it must never run twice: Recreate ensures that for updates, but a pod that is deleted or evicted is replaced while it \
-             terminates, which only a StatefulSet avoids"
+            "it must never run twice at the same time: the Recreate strategy ensures that during updates, but a deleted or evicted pod is \
+             replaced while it is still terminating. Only a StatefulSet avoids that"
                 .to_owned(),
         );
     }

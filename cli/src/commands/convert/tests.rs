@@ -119,7 +119,7 @@ fn ports_of_the_nodes_get_a_remark() {
         let (_, remarks) = pod(app.clone());
         let remarks = remarks.join("\n");
         assert_eq!(
-            remarks.contains("port 8080 of its nodes"),
+            remarks.contains("port 8080 on its nodes"),
             is_named,
             "{app}: {remarks}"
         );

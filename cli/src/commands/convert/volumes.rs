@@ -80,7 +80,7 @@ impl Volumes {
                 }));
             } else if source.starts_with('/') {
                 remarks.push(
-                    "it uses folders of the node that it runs on, as before: the data of a PersistentVolumeClaim would follow it"
+                    "it still uses directories on its node: use a PersistentVolumeClaim if the data should follow the pod to other nodes"
                         .to_owned(),
                 );
                 self.add(json!({"name": name, "hostPath": {"path": source}}));
@@ -93,7 +93,8 @@ impl Volumes {
                 // A relative path leads into the sandbox, where Mesos puts fetched files.
                 if !source.is_empty() && !container.app.fetch.iter().all(is_registry_password) {
                     remarks.push(format!(
-                        "{path} is empty: it was the folder {source} of Mesos' sandbox, so an init container has to put the fetched files there"
+                        "{path} is empty: it was the directory {source} in the Mesos sandbox, so an init container has to put the fetched \
+                         files there"
                     ));
                 }
                 self.add(json!({"name": name, "emptyDir": {}}));

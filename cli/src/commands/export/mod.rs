@@ -32,8 +32,8 @@ pub struct Export {
     source: Source,
     #[command(flatten)]
     secrets: Secrets,
-    /// The Marathon that will run the apps, as in spec.marathon.implementation. Default: that of the cloud; if the cluster cannot be
-    /// asked or lacks the cloud, Mesosphere.
+    /// The Marathon that will run the apps, as in spec.marathon.implementation. Default: the cloud's implementation, or Mesosphere if the
+    /// cluster is unreachable or does not have the cloud.
     #[arg(long, ignore_case = true, value_name = "NAME")]
     implementation: Option<Target>,
 }
@@ -44,14 +44,14 @@ impl Export {
         if self.source.is_cloud() {
             let cloud = Cloud::find(&selection.client().await?, selection).await?;
             let (apps, taken) = (apps_of(&cloud).await?, taken_names(&cloud).await?);
-            let advice = "there are no MarathonApps for these, so keep what Marathon shows at /v2/pods";
+            let advice = "a MarathonApp cannot describe a pod, so save what Marathon shows at /v2/pods";
             let pods = pods_of(&cloud).await?;
             self.list_pods(pods.iter().map(|pod| pod.id.as_str()), advice);
             let target = self.implementation.unwrap_or_else(|| Target::of(&cloud.object));
             return self.print(&apps, taken, &cloud.object.name_any(), target);
         }
         let cloud = selection.cloud.as_ref();
-        let cloud = cloud.context("name the cloud that will run the apps with --cloud")?;
+        let cloud = cloud.context("use --cloud to name the cloud that will run the apps")?;
         let all = self.source.apps(selection).await?;
         let target = match self.implementation {
             Some(target) => target,
@@ -59,7 +59,7 @@ impl Export {
         };
         let (pods, apps): (Vec<_>, Vec<_>) = all.into_iter().partition(|app| is_pod(&app.shown));
         let advice = format!(
-            "{target} does not support these: write an app for each of its containers, or use kubectl mesos convert"
+            "{target} does not support pods: write an app for each of its containers, or use kubectl mesos convert"
         );
         self.list_pods(pods.iter().map(App::id), &advice);
         self.print(&apps, Vec::new(), cloud, target)

@@ -28,9 +28,9 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, Debug, ValueEnum)]
 #[value(rename_all = "verbatim")]
 pub enum Target {
-    /// The original. Apps get the format of version 1.1, which every version accepts.
+    /// The original Marathon. Apps are written in the format of version 1.1, which every version accepts.
     Mesosphere,
-    /// MesosCloud's own, with the API of version 1.11.
+    /// MesosCloud's own Marathon, with the API of version 1.11.
     MesosCloud,
 }
 
@@ -55,7 +55,8 @@ impl Target {
                     None => escaped(&described(&error)),
                 };
                 eprintln!(
-                    "writing for {}, because the cloud's Marathon is unknown ({cause}): for MesosCloud's own, add --implementation MesosCloud",
+                    "exporting for {}, because the cloud's Marathon implementation is unknown ({cause}): for MesosCloud's own Marathon, \
+                     add --implementation MesosCloud",
                     Self::Mesosphere
                 );
                 Self::Mesosphere
@@ -84,7 +85,8 @@ impl Target {
         for (address, found) in replace(&mut model, |_, _| None) {
             let places = found.places.into_iter().collect::<Vec<_>>().join(", ");
             comments.push(format!(
-                "{places}: no cloud can resolve {address}, because it has no Mesos-DNS: kubectl mesos apps shows the addresses of apps"
+                "{places}: {address} does not resolve in a cloud by default: for names of Mesos-DNS, apply \
+                 manifests/mesos-dns/mesos-dns.yaml as docs/apps.md explains, or use the address that kubectl mesos apps shows"
             ));
         }
         (definition, comments)

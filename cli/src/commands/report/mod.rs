@@ -120,7 +120,8 @@ impl Report {
         }
         let left_out = archive.finish(&path)?;
         println!(
-            "{}\n\nLeft out:\n{left_out}\nCheck it before you publish it: a program may have logged a secret that this command cannot recognise.",
+            "{}\n\nLeft out:\n{left_out}\nCheck the archive before you publish it: a program may have logged a secret that this command \
+             cannot recognise.",
             path.display()
         );
         Ok(())
@@ -228,7 +229,7 @@ impl Archive {
                     continue;
                 }
                 if self.silent_nodes.contains(&node) {
-                    self.left_out(format!("the other logs of {name}: node {node} does not answer"));
+                    self.left_out(format!("the other logs of {name}: node {node} does not respond"));
                     return Ok(());
                 }
                 let params = LogParams {
@@ -267,7 +268,7 @@ impl Archive {
 
 /// Reads a log, as long as any of it arrives.
 async fn read_log(pods: &Api<Pod>, name: &str, params: &LogParams) -> Result<String> {
-    let silence = || format!("nothing for {} s", TIMEOUT.as_secs());
+    let silence = || format!("no data received for {} s", TIMEOUT.as_secs());
     let log = timeout(TIMEOUT, pods.log_stream(name, params)).await;
     let mut log = pin!(log.with_context(silence)??);
     let (mut text, mut part) = (Vec::new(), vec![0; 1 << 16]);
@@ -310,7 +311,7 @@ async fn zookeeper_state(cloud: &Cloud, pod: &str) -> Result<String> {
     let mut state = String::new();
     for word in ["srvr", "mntr", "cons"] {
         let answer = timeout(TIMEOUT, forward.ask_zookeeper(word)).await;
-        let answer = answer.with_context(|| format!("no answer to {word}"))?;
+        let answer = answer.with_context(|| format!("no response to {word}"))?;
         state += &answer.unwrap_or_default();
         state.push('\n');
     }

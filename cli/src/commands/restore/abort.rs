@@ -24,12 +24,12 @@ pub async fn abort(
     is_dry_run: bool,
 ) -> Result<()> {
     let mark = steps::current_mark(cloud).await?;
-    let mark = mark.context("no restore of this cloud is unfinished. To undo one that has finished, restore the copy that it named")?;
+    let mark = mark.context("this cloud has no unfinished restore. To undo a finished restore, restore the copy whose name it printed")?;
     let Some(copy) = mark.copy.clone() else {
         if mark.step == Step::Writing {
-            eprintln!("warning: this restore has recorded no copy of what was there before");
+            eprintln!("warning: this restore has not recorded a copy of the previous state");
         }
-        println!("Marathon starts with what ZooKeeper has now");
+        println!("Marathon starts with the data that is in ZooKeeper now");
         return if is_dry_run {
             Ok(())
         } else {
@@ -38,8 +38,9 @@ pub async fn abort(
     };
     let place = moved.map_or_else(|| Place::parse(copy.name.clone().into()), Ok)?;
     let archive = place.read(Some(cloud)).await;
-    let archive = archive
-        .context("the copy from before the restore is needed, so name it after --abort if it has moved")?;
+    let archive = archive.context(
+        "cannot read the copy from before the restore (if it has moved, pass its new location after --abort)",
+    )?;
     ensure!(
         archive.manifest.checksum() == copy.checksum,
         "{place} is not the copy from before the restore, which was {}",
@@ -74,6 +75,6 @@ pub async fn abort(
     } else {
         finished(steps.run(consent)).await?;
     }
-    println!("the restore is given up");
+    println!("the restore was aborted");
     Ok(())
 }

@@ -35,7 +35,7 @@ pub async fn restore(
     is_dry_run: bool,
 ) -> Result<()> {
     if let Some(obstacle) = save::wrong_state(&cloud.object) {
-        bail!("no single app is restored, because {obstacle}");
+        bail!("cannot restore a single app, because {obstacle}");
     }
     let archived = Inventory::read(archive.nodes()?, marathon::path(&archive.cloud()?))?;
     let wanted = definition(&archived, id)?.with_context(|| format!("the archive has no app {id}"))?;
@@ -50,13 +50,13 @@ pub async fn restore(
     let mut lines = Lines::new(true);
     if differs {
         lines.say(
-            if exists { "sets back" } else { "brings back" },
+            if exists { "reverts" } else { "recreates" },
             &format!("the app {id}"),
         );
     }
     lines.add("creates", "object", outlook.created.iter());
     let changes = if lines.text.is_empty() {
-        format!("The cloud has {id} as it is in the archive already.\n")
+        format!("{id} is already the same in the cloud as in the archive.\n")
     } else {
         format!("Restoring {id} into {}\n{}", outlook.cloud, lines.text)
     };
@@ -70,7 +70,7 @@ pub async fn restore(
     );
     let is_refused = differs && exists && !consent.replace;
     let refusal =
-        format!("the cloud has another definition of {id}: with --replace, this command saves it first");
+        format!("the cloud has a different definition of {id}: add --replace to save it and then replace it");
     if is_dry_run {
         if is_refused {
             println!("This would be refused, because {refusal}");
@@ -92,8 +92,8 @@ pub async fn restore(
         };
         let (_forward, request) = cloud.marathon(method, &route)?;
         let sent = request_json(request.json(&wanted)).await;
-        sent.with_context(|| format!("Marathon does not accept {id}"))?;
-        println!("{}", escaped(&format!("Marathon deploys {id}")));
+        sent.with_context(|| format!("Marathon did not accept {id}"))?;
+        println!("{}", escaped(&format!("Marathon is deploying {id}")));
     }
     objects::create(&cloud.client, &created).await
 }
@@ -120,7 +120,8 @@ fn definition(inventory: &Inventory, id: &str) -> Result<Option<Map<String, Valu
     };
     ensure!(
         inventory.writers.contains(&Writer::MesosCloud),
-        "only the original Marathon can read its apps: restore the archive into another cloud, and use `kubectl mesos export` there"
+        "only the original Marathon can read the apps in this archive: restore the archive into another cloud, and use `kubectl mesos \
+         export` there"
     );
     let Stored { mut app } =
         record::decode(stored).map_err(|why| anyhow!("{id} cannot be read, because {why}"))?;

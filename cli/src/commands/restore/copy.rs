@@ -39,10 +39,7 @@ impl<'a> Copier<'a> {
         for place in beside.into_iter().chain(elsewhere).map(Place::absolute) {
             match save::write(&place, self.cloud, path, nodes, false).await {
                 Ok((checksum, _)) => {
-                    let way_back = format!(
-                        "To return to what was there before: {}",
-                        self.way_back(&place, app)
-                    );
+                    let way_back = format!("To return to the previous state: {}", self.way_back(&place, app));
                     eprintln!("{}", escaped(&way_back));
                     let name = place.to_string();
                     return Ok(Named { name, checksum });
@@ -50,8 +47,8 @@ impl<'a> Copier<'a> {
                 Err(error) => drop(failure.get_or_insert(error)),
             }
         }
-        Err(failure.unwrap_or_else(|| anyhow!("there is no place for it")))
-            .context("nothing is replaced, because what ZooKeeper holds cannot be saved")
+        Err(failure.unwrap_or_else(|| anyhow!("there is nowhere to write the copy")))
+            .context("nothing was replaced, because ZooKeeper's current data cannot be saved")
     }
 
     /// The command that restores a copy.

@@ -36,31 +36,33 @@ use crate::output::text::{escaped, escaped_lines};
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("source").required(true).multiple(true))]
 pub struct Restore {
-    /// An archive of `kubectl mesos backup`: a file, s3://BUCKET/PATH, or - for standard input.
+    /// An archive written by `kubectl mesos backup`: a file, s3://BUCKET/PATH, or - for standard input.
     #[arg(value_parser = Place::parser(), group = "source")]
     file: Option<Place>,
-    /// Restores the newest archive of the cloud's spec.backup. Those of other clouds with the same name only count if it has none of its own.
+    /// Restores the newest archive from the destination in the cloud's spec.backup. Archives of other clouds with the same name are only
+    /// considered if this cloud has none of its own.
     #[arg(long, group = "source", conflicts_with_all = ["file", "backup"])]
     latest: bool,
-    /// Restores this archive of the cloud's spec.backup, as `kubectl mesos backups` names it.
+    /// Restores this archive from the destination in the cloud's spec.backup. `kubectl mesos backups` lists the names.
     #[arg(long, value_name = "NAME", group = "source", conflicts_with = "file")]
     backup: Option<String>,
-    /// Gives up a restore that has not finished, and returns to what was there before. Name the copy that it made if that has moved.
+    /// Aborts an unfinished restore, and returns to the previous state. If the copy that the restore made has moved, pass its new location
+    /// as the archive.
     #[arg(long, group = "source", conflicts_with_all = ["latest", "backup", "path", "app"])]
     abort: bool,
     /// Only prints what would change.
     #[arg(long)]
     dry_run: bool,
-    /// Restores only this app, such as /shop/web, while Marathon runs. This needs MesosCloud's own Marathon.
+    /// Restores only this app, such as /shop/web, without stopping Marathon. This requires MesosCloud's own Marathon.
     #[arg(long, value_name = "ID", value_parser = apps::id, conflicts_with = "path")]
     app: Option<String>,
     /// Restores only this part of ZooKeeper, and no Kubernetes objects.
     #[arg(long, value_parser = snapshot::path)]
     path: Option<String>,
-    /// Replaces the apps and the data that the cloud has now, which are saved to another archive first.
+    /// Replaces the cloud's current apps and data, after saving them to another archive.
     #[arg(long)]
     replace: bool,
-    /// Lets the original Marathon destroy the persistent volumes that were created after the backup. No archive has their data.
+    /// Allows the original Marathon to destroy the persistent volumes that were created after the backup. Their data is not in any archive.
     #[arg(long, requires = "replace")]
     destroy_volumes: bool,
 }
@@ -131,7 +133,7 @@ impl Restore {
         }
         let cloud = Cloud::find(client, selection).await;
         let cloud = cloud
-            .context("only a cloud knows where its backups are, so create it first or name an archive")?;
+            .context("the location of the backups is in the cloud's spec, so create the cloud first or name an archive")?;
         let store = Store::of(&cloud, false)?;
         let entries = store.list().await?;
         let entry = match &self.backup {
@@ -147,7 +149,7 @@ impl Restore {
         let writer = if entry.own {
             ""
         } else {
-            ", which another cloud of the same name has written"
+            ", which was written by another cloud with the same name"
         };
         println!("{}", escaped(&format!("Reading {name}{writer}.")));
         Ok(Source {
@@ -166,7 +168,7 @@ impl Restore {
         };
         let steps = Steps::new(cloud, source, &part, &objects, copier).await?;
         if steps.has_only_to_start() {
-            println!("ZooKeeper has been restored already, and only Marathon is left to start");
+            println!("ZooKeeper has already been restored; all that remains is to start Marathon");
             return if self.dry_run {
                 Ok(())
             } else {
@@ -192,7 +194,7 @@ impl Restore {
         }
         if let (Err(refusal), true) = (&permitted, is_new) {
             bail!(
-                "the new cloud has found the data of an earlier one, so creating it may be all that you needed. Otherwise, {refusal}"
+                "the new cloud found the data of an earlier cloud, so creating it may be all that you needed. Otherwise, {refusal}"
             );
         }
         if permitted.is_err() && steps.has_begun() {
@@ -203,7 +205,7 @@ impl Restore {
         }
         permitted?;
         if plan.changes.is_empty() && !steps.has_begun() {
-            println!("ZooKeeper has all of it already");
+            println!("ZooKeeper already matches the archive");
             return objects::create(&cloud.client, &objects).await;
         }
         if part.has_marathon() && cloud.object.spec.external.is_some() {

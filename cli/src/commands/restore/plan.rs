@@ -106,7 +106,7 @@ impl Plan {
         let writers = &self.archived.writers;
         ensure!(
             writers.is_empty() || readers.is_empty() || !writers.is_disjoint(&readers),
-            "the archive is of a cloud with another spec.marathon.implementation, whose apps this cloud's Marathon cannot read"
+            "the archive is from a cloud with a different spec.marathon.implementation, whose apps this cloud's Marathon cannot read"
         );
         Ok(())
     }
@@ -124,13 +124,14 @@ impl Plan {
                 (None, None) => format!("{node} in ZooKeeper"),
             };
             bail!(
-                "the cloud has apps or data that the archive would replace, such as {example}: with --replace, this command saves them first"
+                "the cloud has apps or data that the archive would replace, such as {example}: add --replace to save them and then replace \
+                 them"
             );
         }
         if let (Some(instance), false) = (self.destroyed().next(), consent.destroy_volumes) {
             bail!(
-                "Marathon would destroy persistent volumes that the archive does not know, such as those of {instance}: save their data, \
-                 and add --destroy-volumes"
+                "Marathon would destroy persistent volumes that are not in the archive, such as those of {instance}: save their data, and \
+                 add --destroy-volumes"
             );
         }
         Ok(())
@@ -183,18 +184,18 @@ impl Plan {
         let mut text = origin(manifest, &self.archived);
         let mut lines = Lines::new(is_complete);
         lines.add("deletes", "app", self.deleted());
-        lines.add("brings back", "app", self.returning());
-        lines.add("sets back", "app", self.changed());
+        lines.add("recreates", "app", self.returning());
+        lines.add("reverts", "app", self.changed());
         let forgets_framework = self.now.framework.is_some() && self.archived.framework.is_none();
         let ended = counted(self.ended().count(), "task");
         if self.replaces_framework() {
             lines.say(
-                "ends",
-                &format!("{ended}, which is all of them: the archive is of another Mesos framework"),
+                "stops",
+                &format!("{ended}, which is all of them: the archive is from another Mesos framework"),
             );
         } else if self.ended().next().is_some() {
-            let verb = if forgets_framework { "abandons" } else { "ends" };
-            lines.say(verb, &format!("{ended} that the archive does not know"));
+            let verb = if forgets_framework { "abandons" } else { "stops" };
+            lines.say(verb, &format!("{ended} not recorded in the archive"));
         }
         if self.is_all_of_marathon
             && self.archived.framework.is_some()
@@ -206,11 +207,11 @@ impl Plan {
                 ""
             };
             lines.say(
-                "may end",
+                "may stop",
                 &format!("tasks that the archive's Marathon started after the backup{volumes}"),
             );
         } else if self.now.unreadable + self.archived.unreadable > 0 {
-            lines.say("may end", "more tasks, whose records cannot be read");
+            lines.say("may stop", "more tasks, whose records cannot be read");
         }
         lines.add("destroys", "persistent volume", self.destroyed());
         // Such as groups, which would otherwise not be mentioned.
@@ -225,7 +226,7 @@ impl Plan {
         if !self.changes.is_empty() {
             lines.say(
                 "writes",
-                &format!("{} of ZooKeeper", counted(self.changes.number(), "node")),
+                &format!("{} in ZooKeeper", counted(self.changes.number(), "node")),
             );
         }
         lines.add("creates", "object", outlook.created.iter());
@@ -239,7 +240,7 @@ impl Plan {
         if !resent.is_empty() {
             let _ = writeln!(
                 text,
-                "Afterwards, these apps return to what their MarathonApps say: {}",
+                "Afterwards, these apps return to the definitions in their MarathonApps: {}",
                 lines.list(&resent)
             );
         }
@@ -250,7 +251,7 @@ impl Plan {
 /// When and of which cloud an archive was made.
 pub fn origin(manifest: &Manifest, archived: &Inventory) -> String {
     format!(
-        "The archive is of the cloud {}/{} at {}, with {} and {}.\n",
+        "The archive of the cloud {}/{} was made at {}, and has {} and {}.\n",
         manifest.namespace,
         manifest.cloud,
         manifest.time.strftime("%F %T UTC"),

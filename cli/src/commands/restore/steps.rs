@@ -87,7 +87,7 @@ impl<'a> Steps<'a> {
         if let Some(mark) = mark.as_ref().filter(|mark| mark.copy.is_some()) {
             ensure!(
                 mark.path == part.path,
-                "{}, which is of {} in ZooKeeper: {}",
+                "{} (it covers {} in ZooKeeper): {}",
                 mark.problem(),
                 mark.path,
                 Mark::REMEDY
@@ -140,7 +140,7 @@ impl<'a> Steps<'a> {
             consent.replace
                 || self.mark.step != Step::Starting
                 || self.mark.apps == plan.now.checksum_of_apps(),
-            "Marathon has run since the restore, and its apps have been changed: with --replace, this command saves them first"
+            "Marathon has run since the restore, and its apps have been changed: add --replace to save them and then replace them"
         );
         plan.require(Consent {
             replace: true,
@@ -203,7 +203,7 @@ impl<'a> Steps<'a> {
                 eprintln!(
                     "{}",
                     escaped(&format!(
-                        "What was there before this restore began is in {}",
+                        "The state from before this restore is saved in {}",
                         first.name
                     ))
                 );
@@ -226,7 +226,7 @@ impl<'a> Steps<'a> {
                 Err(error) if is_transient(&error) && attempts.next().is_some() => {}
                 made => {
                     made?;
-                    println!("restored {} of ZooKeeper", counted(plan.changes.number(), "node"));
+                    println!("restored {} in ZooKeeper", counted(plan.changes.number(), "node"));
                     return Ok(Outcome::Done);
                 }
             }
@@ -246,7 +246,7 @@ impl<'a> Steps<'a> {
             }
             marathon::start(cloud).await?;
             let leading = marathon::await_leader(cloud).await?;
-            println!("Marathon leads again");
+            println!("Marathon has a leader again");
             self.end_former_frameworks(leading).await?;
         }
         objects::create(&cloud.client, self.objects).await?;
@@ -263,13 +263,14 @@ impl<'a> Steps<'a> {
             // An archive without a framework says nothing about the tasks that run.
             if self.is_undoing || restored.is_none() {
                 let note = format!(
-                    "Tasks of the framework {former} may still run. Then Marathon may start no app until `kubectl mesos teardown {former}` has ended them"
+                    "Tasks of the framework {former} may still be running. If so, Marathon may not start any app until you stop them with \
+                     `kubectl mesos teardown {former}`"
                 );
                 eprintln!("{}", escaped(&note));
             } else if tear_down(&marathon::get(self.cloud).await?, former).await? {
                 println!(
                     "{}",
-                    escaped(&format!("ended the tasks of the former framework {former}"))
+                    escaped(&format!("stopped the tasks of the former framework {former}"))
                 );
             }
         }

@@ -56,8 +56,8 @@ pub async fn find(
     if let Some(other) = others.items.first().filter(|_| selection.cloud.is_none()) {
         let other = other.name_any();
         bail!(
-            "the archive is of the cloud {name}, but namespace {namespace} has {other}: --cloud {name} creates the former again, \
-             --cloud {other} restores into the latter"
+            "the archive is from the cloud {name}, but namespace {namespace} has {other}: use --cloud {name} to recreate the archived \
+             cloud, or --cloud {other} to restore into the existing one"
         );
     }
     let mut cloud = archive.cloud()?;
@@ -83,8 +83,8 @@ async fn require_storage_classes(client: &Client, cloud: &MesosCloud) -> Result<
     for class in named.filter(|class| !class.is_empty()) {
         ensure!(
             !matches!(classes.get_opt(class).await, Ok(None)),
-            "the archive's cloud needs the StorageClass {class}, which this cluster does not have: create the cloud with another one, and \
-             restore into it"
+            "the archive's cloud needs the StorageClass {class}, which this cluster does not have: create the cloud with another \
+             StorageClass, and restore into it"
         );
     }
     Ok(())
@@ -171,7 +171,7 @@ pub async fn await_creation(cloud: &Cloud) -> Result<Cloud> {
             println!("{}", escaped(&news));
             printed = news;
         }
-        bail!("the cloud is not ready: `kubectl mesos status` shows why. The same command goes on")
+        bail!("the cloud is not ready: `kubectl mesos status` shows why. Repeat this command to continue")
     });
     created.await
 }
@@ -190,7 +190,7 @@ pub fn part(archive: &Archive, cloud: &MesosCloud, chosen: Option<&str>) -> Resu
         let has_members = cloud.spec.external.is_none() && archived.spec.external.is_none();
         ensure!(
             !has_members || cloud.spec.marathon.is_own() == archived.spec.marathon.is_own(),
-            "the archive is of a cloud with another spec.marathon.implementation, whose apps this cloud's Marathon cannot read"
+            "the archive is from a cloud with a different spec.marathon.implementation, whose apps this cloud's Marathon cannot read"
         );
     }
     Ok(Part {

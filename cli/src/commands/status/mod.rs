@@ -35,7 +35,7 @@ pub struct Status {
     /// Refreshes the screen whenever something changes.
     #[arg(short, long, conflicts_with = "output")]
     watch: bool,
-    /// Shows the clouds of all namespaces, in one line each, and their problems.
+    /// Shows the clouds in all namespaces, one per line, and their problems.
     #[arg(short = 'A', long)]
     all_namespaces: bool,
     #[command(flatten)]

@@ -13,13 +13,13 @@ use crate::cluster::conditions::is_problem;
 
 /// What `--help` says about the fields of a cloud.
 pub const FIELDS: &str = "\
-Fields of `-o json`; with --all-namespaces, a list of clouds has them:
-  namespace, name  those of the cloud
+Fields of `-o json` (with --all-namespaces, of each cloud in a list):
+  namespace, name  the cloud's namespace and name
   ready, reason    whether it is ready, true or false, and why
-  components       each has its name, the numbers of its ready and desired members (null if not known), and its leader (null if nobody
-                   leads) with name, address, and since, when the operator first saw it lead
-  apps             the cloud's MarathonApps: name, ready, reason, summary (how many of the wanted instances serve), address (where pods
-                   reach it, or null) and addresses (those of its tasks)
+  components       each has its name, the numbers of its ready and desired members (null if not known), and its leader (null if there
+                   is none) with name, address, and since (when the operator first saw it as the leader)
+  apps             the cloud's MarathonApps: name, ready, reason, summary (how many of the desired instances are serving), address (where
+                   pods reach it, or null) and addresses (those of its tasks)
   problems         each has its type, reason and message, and the name of the app that it concerns, or null";
 
 /// A cloud, as programs get it.

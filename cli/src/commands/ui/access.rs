@@ -11,8 +11,8 @@ use uuid::Uuid;
 /// Prefix of this program's cookies. Browsers send the cookies of one port to all other ports too.
 const COOKIE: &str = "kubectl-mesos-";
 /// Answer to requests without the token.
-const REFUSED: &str = "Only the user of `kubectl mesos ui` can see this page: open the address that the command has printed, with its token. \
-If ssh forwards the port, use the port on your side.\n";
+const REFUSED: &str = "Only the user of `kubectl mesos ui` can see this page: open the address that the command printed, including its \
+     token. If ssh forwards the port, use the port on your side.\n";
 
 /// The secret that identifies the user's browser.
 #[derive(Clone)]

@@ -154,11 +154,11 @@ mod tests {
             ),
             (
                 json!({"env": {"PASSWORD": ["sesame"]}}),
-                "env.PASSWORD has to be a text",
+                "env.PASSWORD must be a string",
             ),
             (
                 json!({"healthChecks": {"port": 1}}),
-                "healthChecks has to be a list",
+                "healthChecks must be a list",
             ),
             (
                 json!({"ports": [65536]}),
@@ -177,7 +177,7 @@ mod tests {
                 json!({"constraints": [["rack"]]}),
                 "constraints[0] is [\"rack\"]: Each constraint must have either 2 or 3 fields",
             ),
-            (json!({"container": "web:1"}), "container has to be an object"),
+            (json!({"container": "web:1"}), "container must be an object"),
         ];
         for (mut app, expected) in table {
             assert_eq!(read(&mut app), Err(expected.to_owned()));

@@ -30,8 +30,8 @@ pub fn read(path: &str, kind: &Kind, value: &mut Value) -> Result<(), String> {
             let value = fields.get_mut(*name);
             value.map_or(Ok(()), |value| read(&below(name), kind, value))
         }),
-        (Kind::List(_), _) => Err(format!("{path} has to be a list")),
-        (Kind::Map(_) | Kind::Object(..), _) => Err(format!("{path} has to be an object")),
+        (Kind::List(_), _) => Err(format!("{path} must be a list")),
+        (Kind::Map(_) | Kind::Object(..), _) => Err(format!("{path} must be an object")),
         (Kind::StringOr(string, other), _) => {
             let is_other = match other {
                 Kind::Object(required, _) => {
@@ -66,7 +66,7 @@ fn scalar(path: &str, kind: &Kind, value: &Value) -> Result<Value, String> {
             Some(number) => Ok(number.into()),
         },
         // It may be a password, so it is not quoted.
-        _ => text(value).ok_or_else(|| format!("{path} has to be a text")),
+        _ => text(value).ok_or_else(|| format!("{path} must be a string")),
     }
 }
 

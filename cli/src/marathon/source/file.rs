@@ -112,7 +112,7 @@ impl Path {
             for declared in found.manifests {
                 match manifests {
                     Manifests::Read => apps.push(manifest::read(declared)?),
-                    Manifests::Skip => found.others.push("this is a MarathonApp already".to_owned()),
+                    Manifests::Skip => found.others.push("this is already a MarathonApp".to_owned()),
                 }
             }
             Ok((single_versions(apps)?, found.others))
@@ -312,7 +312,7 @@ mod tests {
                 vec![("a.json", app), ("b.json", two)],
                 "b.json: it contains different versions of /b",
             ),
-            (vec![("a.json", "{")], "a.json, line 1: this is not JSON"),
+            (vec![("a.json", "{")], "a.json, line 1: invalid JSON"),
             (
                 vec![("a.json", r#"{"id": "a", "cmd": "x", "mem": $MEM}"#)],
                 "a.json, line 1: $MEM is a placeholder",

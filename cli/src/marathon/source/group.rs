@@ -48,11 +48,11 @@ fn kind(object: &Value) -> Result<Kind, &'static str> {
     Ok(if has(&["apiVersion"]) && is_manifest {
         Kind::MarathonApp
     } else if has(&["apiVersion"]) {
-        Kind::Other("this is an object of Kubernetes")
+        Kind::Other("this is a Kubernetes object")
     } else if object["apps"].is_array() || object["groups"].is_array() {
         Kind::Group
     } else if has(&["schedule", "parents"]) && has(&["name"]) {
-        Kind::Other("this is a job for Chronos")
+        Kind::Other("this is a Chronos job")
     } else if has_id && (schema::is_pod(object) || has(&["cmd", "args", "container"])) {
         Kind::AppOrPod
     } else if has_id {
@@ -226,10 +226,10 @@ mod tests {
             (json!({"name": "x", "version": "1"}), "this is neither"),
             (
                 json!({"apiVersion": "v1", "kind": "Pod", "args": []}),
-                "this is an object of Kubernetes",
+                "this is a Kubernetes object",
             ),
             (json!({"image": "web:1", "args": ["x"]}), "this is neither"),
-            (chronos, "this is a job for Chronos"),
+            (chronos, "this is a Chronos job"),
             (json!("hello"), "this is neither"),
         ];
         for (value, expected) in table {

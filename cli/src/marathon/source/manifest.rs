@@ -26,7 +26,7 @@ pub fn read(mut manifest: Value) -> Result<App, String> {
     let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     if !name.starts_with(is_alphanumeric) || !name.chars().all(|c| is_alphanumeric(c) || "-.".contains(c)) {
         return Err(invalid(
-            "a name has only lowercase letters, digits, dashes and dots".to_owned(),
+            "a name can only contain lowercase letters, digits, dashes and dots".to_owned(),
         ));
     }
     let app = manifest.pointer_mut("/spec/app");

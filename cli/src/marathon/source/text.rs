@@ -18,9 +18,9 @@ pub fn values(name: &impl Display, text: &str) -> Result<Vec<Value>> {
     match is_json.then(|| json(&text)) {
         Some(Ok(values)) => Ok(values),
         None => documents_as_written(&text)
-            .map_err(|error| anyhow!("{name}, line {}: this is not YAML: {}", error.line, error.cause)),
+            .map_err(|error| anyhow!("{name}, line {}: invalid YAML: {}", error.line, error.cause)),
         Some(Err((line, cause))) => {
-            documents_as_written(&text).map_err(|_| anyhow!("{name}, line {line}: this is not JSON: {cause}"))
+            documents_as_written(&text).map_err(|_| anyhow!("{name}, line {line}: invalid JSON: {cause}"))
         }
     }
 }
@@ -183,8 +183,8 @@ mod tests {
             ("{\n  \"id\": \"a\"\n  \"cmd\": \"x\"\n}", "tea.json, line 2: "),
             ("[\n{\"id\": \"a\"},\n{\"id\": ]", "tea.json, line 3: "),
             ("{}\n{}\n{\n\"id\": ]", "tea.json, line 4: "),
-            ("id: a\ncmd: b: c\n", "tea.json, line 2: this is not YAML: "),
-            ("id: a\n\tcmd: b\n", "tea.json, line 2: this is not YAML: "),
+            ("id: a\ncmd: b: c\n", "tea.json, line 2: invalid YAML: "),
+            ("id: a\n\tcmd: b\n", "tea.json, line 2: invalid YAML: "),
         ];
         for (text, expected) in table {
             let error = values(&"tea.json", text).unwrap_err().to_string();

@@ -102,7 +102,7 @@ async fn what_is_wrong_with_a_bucket_has_a_remedy_and_leaves_no_archive() {
     let (url, nobody) = ("s3://backups/cloud.tar.gz", endpoint(free_port()));
     for (arguments, variables, expected) in [
         (["backup", "s3://other/x"], &[][..], "there is no bucket other"),
-        (["backup", "s3://backups"], &[], "name the archive too"),
+        (["backup", "s3://backups"], &[], "must include the archive's name"),
         (
             ["backup", url],
             &[("AWS_SECRET_ACCESS_KEY", "wrong")],
@@ -183,7 +183,7 @@ async fn an_upload_in_parts_is_whole_or_absent() {
     let failing = endpoint(fail_after((8 << 20) + 50_000, s3.port).await);
     let error = told(&with_variables(&site, &s3, &backup, &[("AWS_ENDPOINT_URL", &failing)]).await);
     assert!(
-        error.contains("cannot be written: the store does not respond"),
+        error.contains("cannot be written: the object store does not respond"),
         "{error}"
     );
     assert_eq!(s3.names("").await, [""; 0]);

@@ -112,7 +112,7 @@ async fn it_is_named_and_can_be_given_up() {
             assert!(writes > 10, "only {writes} writes");
             let refused = site.cluster.ask(&["restore", "--abort"]).await;
             assert!(
-                told(&refused).contains("no restore of this cloud is unfinished"),
+                told(&refused).contains("this cloud has no unfinished restore"),
                 "{refused:?}"
             );
             break;
@@ -195,7 +195,7 @@ async fn giving_up_undoes_only_what_the_restore_has_done() {
 
     let refused = site.cluster.ask(&["restore", "--abort"]).await;
     assert!(
-        told(&refused).contains("with --replace") && site.marathon_runs(),
+        told(&refused).contains("add --replace") && site.marathon_runs(),
         "{refused:?}"
     );
     assert!(

@@ -111,6 +111,6 @@ async fn a_full_disk_is_named_and_nothing_is_half_restored() {
     printed(&cluster.run(&["backup"], &file).await);
     remove(&client, before.keys()).await;
     let refused = run(&["restore"]).await;
-    assert!(refused.contains("has no room for what is in"), "{refused}");
+    assert!(refused.contains("has no room for the contents of"), "{refused}");
     assert_eq!(content(&client).await.len(), 0);
 }

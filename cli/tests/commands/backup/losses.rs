@@ -121,10 +121,10 @@ async fn the_plan_comes_first_and_names_what_goes() {
     site.cluster
         .change(|objects| drop(objects.remove(&format!("{APPS}/db"))));
     for (framework, ends) in [
-        ("a", "2 tasks that the archive does not know\n"),
+        ("a", "2 tasks not recorded in the archive\n"),
         (
             "b",
-            "3 tasks, which is all of them: the archive is of another Mesos framework\n  may end      tasks that the archive's Marathon started after the backup\n",
+            "3 tasks, which is all of them: the archive is from another Mesos framework\n  may stop     tasks that the archive's Marathon started after the backup\n",
         ),
     ] {
         let newer = site
@@ -141,18 +141,18 @@ async fn the_plan_comes_first_and_names_what_goes() {
         );
         let (origin, changes) = planned.split_once('\n').unwrap();
         assert!(
-            origin.starts_with("The archive is of the cloud estate/cloud at 20")
+            origin.starts_with("The archive of the cloud estate/cloud was made at 20")
                 && origin.ends_with("UTC, with 3 apps and 3 tasks.")
         );
         let nodes = if framework == "a" { 6 } else { 7 };
         let expected = format!(
             "Restoring it into estate/cloud
   deletes      1 app: /new
-  brings back  1 app: /db
-  sets back    1 app: /web
-  ends         {ends}  writes       {nodes} nodes of ZooKeeper
+  recreates    1 app: /db
+  reverts      1 app: /web
+  stops        {ends}  writes       {nodes} nodes in ZooKeeper
   creates      1 object: MarathonApp db
-Afterwards, these apps return to what their MarathonApps say: /web
+Afterwards, these apps return to the definitions in their MarathonApps: /web
 "
         );
         assert_eq!(changes, expected);
@@ -202,7 +202,7 @@ async fn one_app_is_restored_while_marathon_runs() {
     };
     assert!(told(&restore(&["/none"]).await).contains("the archive has no app /none"));
     assert!(told(&restore(&["/web"]).await).contains("--replace"));
-    assert!(printed(&restore(&["/db", "--dry-run"]).await).contains("brings back  the app /db"));
+    assert!(printed(&restore(&["/db", "--dry-run"]).await).contains("recreates    the app /db"));
     assert_eq!(site.cluster.sent_to_marathon(), [""; 0]);
 
     printed(&restore(&["/db"]).await);
@@ -347,7 +347,7 @@ async fn an_archive_of_the_first_release_is_restored_whole() {
         .filter(|path| path.contains("/mesoscloud/apps/"))
         .count();
     assert!(
-        restored.contains(&format!("brings back  {apps} apps: /api/versions, ")),
+        restored.contains(&format!("recreates    {apps} apps: /api/versions, ")),
         "{restored}"
     );
     assert!(!restored.contains("cannot be read"), "{restored}");

@@ -130,7 +130,7 @@ async fn an_estate_gets_its_nodes_and_their_acls_back() {
     remove(&client, all_but_leader.collect::<Vec<_>>().into_iter()).await;
     let refused = cluster.run(&["restore"], &file).await;
     assert!(
-        told(&refused).contains("a Marathon of this estate is running"),
+        told(&refused).contains("a Marathon of the external cluster is running"),
         "{refused:?}"
     );
     client
@@ -140,7 +140,7 @@ async fn an_estate_gets_its_nodes_and_their_acls_back() {
     printed(&cluster.run(&["restore"], &file).await);
     assert_eq!(content(&client).await, before);
     let again = printed(&cluster.run(&["restore"], &file).await);
-    assert!(again.contains("has all of it already"), "{again}");
+    assert!(again.contains("already matches the archive"), "{again}");
 
     // One that is not let in says so.
     cluster.change(|objects| {
@@ -149,7 +149,7 @@ async fn an_estate_gets_its_nodes_and_their_acls_back() {
     });
     let refused = cluster.run(&["backup"], &cluster.file("other.tar.gz")).await;
     assert!(
-        told(&refused).contains("does not let this login read /marathon/closed"),
+        told(&refused).contains("does not allow these credentials to read /marathon/closed"),
         "{refused:?}"
     );
     assert!(!cluster.file("other.tar.gz").exists());
@@ -331,9 +331,9 @@ async fn a_broken_archive_restores_nothing() {
     for (content, expected) in [
         (&whole[..0], "not an archive"),
         (&whole[..20], "not an archive"),
-        (&whole[..whole.len() - 100], "damaged or cut off"),
-        (&whole[..whole.len() - 1], "damaged or cut off"),
-        (&changed, "cut off"),
+        (&whole[..whole.len() - 100], "damaged or truncated"),
+        (&whole[..whole.len() - 1], "damaged or truncated"),
+        (&changed, "truncated"),
         (b"apps: []", "not an archive"),
         (&newer, "newer release, 9.0.0"),
     ] {

@@ -132,7 +132,10 @@ fn an_archive_on_a_claim_is_restored_and_git_wins() -> Result {
         let restored = reader.types_next("Restoring").await?;
         assert_contains_all(
             &restored,
-            &["sets back    1 app: /web", "what their MarathonApps say: /web"],
+            &[
+                "reverts      1 app: /web",
+                "the definitions in their MarathonApps: /web",
+            ],
         );
         let address = format!("{}:{}", fixture.cluster.node_address().await?, MARATHON_NODE_PORT);
         eventually("Marathon has what the MarathonApp says", async || {

@@ -76,7 +76,10 @@ fn masters_that_hang_or_have_lost_their_log_lead_again() -> Result {
             .await?;
         let seen = estate.reader.types("The cloud is not ready", &[]).await;
         let seen = seen.expect_err("the check fails").to_string();
-        assert_contains_all(&seen, &["no Mesos master", TROUBLESHOOTING, "checks failed"]);
+        assert_contains_all(
+            &seen,
+            &["no leading Mesos master", TROUBLESHOOTING, "checks failed"],
+        );
         estate.recovers("No master leads", &[]).await?;
 
         // Both die at the same moment. Otherwise the second could copy its replica to the first before it dies.

@@ -10,7 +10,8 @@ pub fn restrict_network(app: &mut Value, remarks: &mut Vec<String>) {
     if app["container"]["docker"].is_object() {
         // Marathon 1.1 accepts an image only with this type.
         if app["container"]["type"] == "MESOS" {
-            remarks.push("Docker runs it instead of the Mesos containerizer, because Marathon 1.1 starts images only there".to_owned());
+            remarks.push("it now runs in Docker instead of the Mesos containerizer, because Marathon 1.1 can only start images with \
+                 Docker".to_owned());
         }
         app["container"]["type"] = json!("DOCKER");
         if app["container"]["docker"]["network"] == "USER" {
@@ -49,11 +50,11 @@ fn leave_network(app: &mut Value, remarks: &mut Vec<String>) {
         }
     }
     let now = match (is_known, mappings.is_empty()) {
-        (true, _) => "it is now reached at ports of its node",
+        (true, _) => "clients now reach it through ports on its node",
         (_, false) => {
-            "it is now reached at a port of its node, but only at the one that its health check uses: add the others to portMappings"
+            "only the port of its health check is now mapped to a port on its node: add the others to portMappings"
         }
-        _ => "nobody reaches it until you add its ports to portMappings",
+        _ => "it is unreachable until you add its ports to portMappings",
     };
     remarks.push(format!(
         "it was in the network {}, which Marathon 1.1 does not support: {now}",
@@ -118,8 +119,7 @@ pub fn restrict_volumes(app: &mut Value, remarks: &mut Vec<String>) {
         if app["upgradeStrategy"].is_null() {
             app["upgradeStrategy"] = json!({"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0});
         }
-        remarks
-            .push("its volumes need the original Marathon, and are empty at first: copy the data".to_owned());
+        remarks.push("its volumes need the original Marathon, and start out empty: copy the data".to_owned());
     }
 }
 
@@ -134,7 +134,7 @@ pub fn restrict_downloads(app: &mut Value, remarks: &mut Vec<String>) {
         let real = path.rsplit('/').next().unwrap_or_default();
         if let Some(name) = name.as_str().filter(|name| *name != real) {
             remarks.push(format!(
-                "Marathon 1.1 does not rename fetched files (destPath): {name} is called {real}"
+                "Marathon 1.1 does not rename fetched files (destPath): {name} will be named {real}"
             ));
         }
     }

@@ -29,10 +29,11 @@ fn on_networks(app: &Value) -> Option<String> {
     if items(networks).all(|network| network["mode"] == "host") {
         None
     } else if app["container"]["docker"].is_null() {
-        Some("it now uses the network of its node, because in Marathon 1.1 only Docker's containers have a bridge: it has to listen on $PORT0".to_owned())
+        Some("it now uses the network of its node, because Marathon 1.1 supports bridge networking only for Docker containers: it has to \
+             listen on $PORT0".to_owned())
     } else if !networks[1].is_null() || !is_empty(&networks[0]["labels"]) {
         Some(format!(
-            "networks: {networks} is left out, because Marathon 1.1 has neither several networks nor their labels"
+            "networks: {networks} is left out, because Marathon 1.1 supports neither multiple networks nor network labels"
         ))
     } else {
         None
@@ -111,10 +112,10 @@ fn restrict(app: &mut Value) -> Vec<String> {
     remove_null(app);
     for (field, value) in take(app, |path| FIELDS.has(path)) {
         let advice = match field.as_str() {
-            "taskKillGracePeriodSeconds" => ": set MESOS_DOCKER_STOP_TIMEOUT of the slaves instead",
+            "taskKillGracePeriodSeconds" => ": set MESOS_DOCKER_STOP_TIMEOUT on the slaves instead",
             "role" => ": with the original Marathon, MARATHON_MESOS_ROLE sets the role of all apps",
             "unreachableStrategy" => {
-                ": it replaces a task when Mesos removes the task's slave, after 75 seconds"
+                ": that version replaces a task when Mesos removes the task's slave, after 75 seconds"
             }
             "gpus" => ", and the slaves offer no GPUs",
             _ => "",
@@ -149,7 +150,8 @@ fn restrict_secrets(app: &mut Value, remarks: &mut Vec<String>) {
         volumes.retain(|volume| {
             if let Some(secret) = volume.get("secret") {
                 remarks.push(format!(
-                    "the file {} came from the secret {}, but Marathon 1.1 cannot mount secrets: put it into a folder on the nodes, and mount that",
+                    "the file {} came from the secret {}, but Marathon 1.1 cannot mount secrets: put it into a directory on the nodes, and \
+                     mount that directory",
                     volume["containerPath"].as_str().unwrap_or_default(),
                     source_of(&secrets, secret)
                 ));
@@ -163,7 +165,7 @@ fn restrict_secrets(app: &mut Value, remarks: &mut Vec<String>) {
     };
     let source = match (password("pullConfig"), password("credential")) {
         (Some(config), _) => format!("came from the secret {}", source_of(&secrets, &config["secret"])),
-        (_, Some(_)) => "was in the app".to_owned(),
+        (_, Some(_)) => "was in the app's definition".to_owned(),
         _ => return,
     };
     remarks.push(format!(
@@ -195,7 +197,8 @@ fn restrict_constraints(app: &mut Value, remarks: &mut Vec<String>) {
             }
             (_, Some("MAX_PER")) => {
                 remarks.push(format!(
-                    "the constraint {text} is left out, because Marathon 1.1 does not support it: UNIQUE allows one task, GROUP_BY spreads them"
+                    "the constraint {text} is left out, because Marathon 1.1 does not support it: use UNIQUE to allow one task per value, \
+                     or GROUP_BY to spread the tasks"
                 ));
                 false
             }
@@ -214,7 +217,8 @@ fn restrict_health_checks(app: &mut Value, remarks: &mut Vec<String>) {
         let protocol = check["protocol"].as_str().unwrap_or_default();
         if let Some(protocol) = protocol.strip_prefix("MESOS_").map(str::to_owned) {
             remarks.push(format!(
-                "its health check MESOS_{protocol} becomes {protocol}, which Marathon makes over the network, because Marathon 1.1 cannot have Mesos make it"
+                "its MESOS_{protocol} health check becomes {protocol}, which Marathon runs over the network, because Marathon 1.1 does not \
+                 support health checks that Mesos runs"
             ));
             check["protocol"] = json!(protocol);
             let port = check["port"].as_u64().filter(|_| !is_empty(&mappings));
@@ -224,7 +228,7 @@ fn restrict_health_checks(app: &mut Value, remarks: &mut Vec<String>) {
                 check["port"].take();
             } else if let Some(port) = port {
                 remarks.push(format!(
-                    "its health check uses port {port} of the container, which is missing in portMappings: add it there"
+                    "its health check uses port {port} of the container, which is missing from portMappings: add it there"
                 ));
             }
         }

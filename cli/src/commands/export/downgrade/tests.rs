@@ -112,7 +112,7 @@ fn unsupported_settings_are_removed_with_a_remark() {
         (
             json!({"fetch": [{"uri": "http://x/a-1.sh?b=/c", "destPath": "a.sh"}, {"uri": "http://x/b", "destPath": "b"}]}),
             json!({"fetch": [{"uri": "http://x/a-1.sh?b=/c"}, {"uri": "http://x/b"}]}),
-            "Marathon 1.1 does not rename fetched files (destPath): a.sh is called a-1.sh",
+            "Marathon 1.1 does not rename fetched files (destPath): a.sh will be named a-1.sh",
         ),
         (
             json!({"container": with_volumes(json!([{"external": {"name": "casks", "size": 20, "options": {"dvdi/driver": "rexray"}}}]))}),
@@ -171,21 +171,21 @@ fn an_app_with_an_own_address_is_reached_at_ports_of_its_node() {
             &checked,
             json!([{"containerPort": 80}]),
             &by_index,
-            "only at the one that its health check uses",
+            "only the port of its health check",
         ),
         (
             json!([{"containerPort": 80}]),
             &checked,
             json!([{"containerPort": 80}]),
             &by_index,
-            "at ports of its node",
+            "through ports on its node",
         ),
         (
             json!(null),
             &json!([]),
             json!([]),
             &json!([]),
-            "nobody reaches it",
+            "it is unreachable",
         ),
     ] {
         let (app, remarks) = restricted(in_network(mappings, checks.clone()));
