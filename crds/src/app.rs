@@ -52,7 +52,7 @@ use crate::status::is_ready;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct MarathonAppSpec {
-    /// The cloud whose Marathon runs the app, which cannot change.
+    /// The cloud whose Marathon runs the app (immutable).
     #[x_kube(validation = Rule::new("self.name == oldSelf.name")
         .message("cloudRef cannot change: delete the MarathonApp and create one for the other cloud"))]
     pub cloud_ref: CloudRef,
@@ -64,7 +64,7 @@ pub struct MarathonAppSpec {
         validation = Rule::new("self.id == oldSelf.id")
             .message("app.id cannot change: for Marathon a new id is a new app, so create another MarathonApp"),
         validation = Rule::new("!self.id.matches('/(tasks|versions|restart)$')")
-            .message("app.id cannot end with /tasks, /versions or /restart: Marathon's API has another meaning for them"),
+            .message("app.id cannot end with /tasks, /versions or /restart: these paths are reserved in Marathon's API"),
         validation = Rule::new("has(self.cmd) || has(self.args) || has(self.container) || !(has(self.apps) || has(self.groups))")
             .message("this is a group: write a MarathonApp for each of its apps, as kubectl mesos export --from FILE does"),
         validation = Rule::new("has(self.cmd) || has(self.args) || has(self.container) || !has(self.containers)")
@@ -73,16 +73,16 @@ pub struct MarathonAppSpec {
     pub app: Map<String, Value>,
     /// ConfigMaps and Secrets whose entries become variables of the app, as in a pod's `envFrom`. `app.env` takes precedence over
     /// them, and a later source over an earlier one. When one changes, Marathon replaces the tasks. Marathon shows the values to
-    /// everyone who can use it. The operator needs permission to read a Secret:
+    /// anyone who can use it. The operator needs permission to read a Secret:
     /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md>
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
     #[x_kube(validation = Rule::new("self.all(source, has(source.configMapRef) != has(source.secretRef))")
-        .message("each entry of configFrom names a ConfigMap or a Secret"))]
+        .message("each entry of configFrom must name either a ConfigMap or a Secret"))]
     pub config_from: Vec<EnvFromSource>,
     /// What happens to the app when this object is deleted.
     ///
-    /// - `Delete`: Marathon deletes it, and its tasks end.
+    /// - `Delete`: Marathon deletes the app and stops its tasks.
     /// - `Orphan`: it keeps running.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
@@ -92,8 +92,9 @@ pub struct MarathonAppSpec {
     /// - `Report`: they stay, and the status reports them.
     #[serde(default)]
     pub drift: Drift,
-    /// A Service for the app, with the name of this object and the ports that `kubectl mesos convert` gives. `service: {}` is enough.
-    /// The cloud needs `spec.proxies.apps`: <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+    /// A Service for the app, with the name of this object and the same ports as the Service that `kubectl mesos convert`
+    /// generates. `service: {}` is enough. The cloud needs `spec.proxies.apps`:
+    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<AppService>,
 }
@@ -114,15 +115,15 @@ impl MarathonApp {
 /// The Service of an app.
 #[derive(KubeSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppService {
-    /// Where the Service leads. The operator changes that only when the new target is ready, and the Service keeps its address.
+    /// What the Service routes to. The operator switches only when the new target is ready, and the Service keeps its address.
     ///
-    /// - `Marathon`: to the app's tasks.
-    /// - `Deployment`: to the Deployment with the Service's name. The Service then outlives this object.
+    /// - `Marathon`: the app's tasks.
+    /// - `Deployment`: the Deployment with the Service's name. The Service then outlives this object.
     #[serde(default)]
     pub target: ServiceTarget,
 }
 
-/// Where the Service of an app leads.
+/// What the Service of an app routes to.
 #[derive(JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ServiceTarget {
     /// To the app's tasks.
@@ -142,7 +143,7 @@ pub struct CloudRef {
 /// What happens to an app when its MarathonApp is deleted.
 #[derive(JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeletionPolicy {
-    /// Marathon deletes it, and its tasks end.
+    /// Marathon deletes the app and stops its tasks.
     #[default]
     Delete,
     /// It keeps running.
@@ -183,7 +184,7 @@ pub struct MarathonAppStatus {
     /// Instances that Mesos is starting.
     #[serde(default)]
     pub staged: i32,
-    /// Always matches nothing, because instances are tasks of Mesos, not pods. A HorizontalPodAutoscaler requires it.
+    /// A label selector that matches nothing, because instances are Mesos tasks, not pods. A HorizontalPodAutoscaler requires it.
     #[serde(default)]
     pub selector: String,
     /// Ready and desired instances, such as `2/3`.

@@ -21,7 +21,7 @@ pub struct MesosCloudStatus {
     /// another one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
-    /// Leaders of Mesos, Marathon and ZooKeeper, and since when they lead.
+    /// Leaders of Mesos, Marathon and ZooKeeper, and when they became leaders.
     #[serde(default)]
     pub leaders: Leaders,
     /// Number of ZooKeeper servers.
@@ -43,13 +43,15 @@ pub struct MesosCloudStatus {
     /// `kubectl get pods -o wide -l app.kubernetes.io/component=slave`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub endpoints: Vec<Endpoint>,
-    /// The id of Marathon's framework in Mesos. If Marathon has another one while this framework still has tasks, it has lost its state.
+    /// The id of Marathon's framework in Mesos. If Marathon has a different id while this framework still has tasks, Marathon has
+    /// lost its state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub framework_id: Option<String>,
     /// The results of the backups of `spec.backup`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backups>,
-    /// How far a change of `spec.marathon.implementation` has come. It stays `Completed` after a takeover, because that allows the way back.
+    /// Progress of a change of `spec.marathon.implementation`. It stays `Completed` after a takeover, which allows changing back to
+    /// the original.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub takeover: Option<TakeoverPhase>,
 }
@@ -57,11 +59,11 @@ pub struct MesosCloudStatus {
 /// How far a takeover of the original Marathon has come.
 #[derive(JsonSchema, Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TakeoverPhase {
-    /// The original's apps are checked or taken over.
+    /// The original's apps are being checked or taken over.
     TakingOver,
-    /// MesosCloud's own Marathon has them.
+    /// MesosCloud's own Marathon has taken over the apps.
     Completed,
-    /// The way back to the original is checked or taken.
+    /// The change back to the original is being checked or carried out.
     Reverting,
 }
 
@@ -103,7 +105,7 @@ impl Backups {
 #[derive(KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupResult {
-    /// When it ended.
+    /// When the backup finished.
     pub time: Time,
     /// The archive and what it contains, or the error and its remedy.
     pub message: String,

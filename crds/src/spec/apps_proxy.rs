@@ -19,8 +19,8 @@ pub struct AppsProxy {
         .message("proxies.apps.domain must be a domain name in lower case, such as apps.example.com"))]
     pub domain: String,
     /// Clients that can connect to the apps through this proxy, as in a NetworkPolicy. This gives them no access to Marathon. If
-    /// left out, these are the pods of the cloud's own namespace, or everybody if `service.type` publishes the proxy. The cloud's
-    /// tasks are always admitted.
+    /// left out, only the pods of the cloud's own namespace can connect, or anyone if `service.type` publishes the proxy. The cloud's
+    /// tasks are always allowed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(validation = Rule::new(

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[x_kube(
     cel,
     validation = Rule::new("has(self.s3) != has(self.claim)")
-        .message("backup needs one place for its archives: set either backup.s3 or backup.claim")
+        .message("backup needs exactly one destination for its archives: set either backup.s3 or backup.claim")
 )]
 pub struct Backup {
     /// When backups are made, in UTC and in the format of a CronJob: minute, hour, day of the month, month and day of the week.

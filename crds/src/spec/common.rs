@@ -60,7 +60,7 @@ pub struct PodSettings {
     #[x_kube(
         merge_strategy = ListMerge::Map(vec!["name".into()]),
         validation = Rule::new(format!("self.all(variable, !(variable.name in {DERIVED_VARIABLES:?}))")).message(
-            format!("env must not name {}: the operator derives them", DERIVED_VARIABLES.join(", ")).as_str()
+            format!("env must not set {}: the operator derives them from the rest of the spec", DERIVED_VARIABLES.join(", ")).as_str()
         )
     )]
     pub env: Vec<EnvVar>,
@@ -74,7 +74,7 @@ pub struct PodSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "affinity")]
     pub affinity: Option<serde_json::Value>,
-    /// PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. It is for settings that no
+    /// PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. Use it for settings that no
     /// other field offers: only the names and types of its fields are checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "opaque_object")]
@@ -109,7 +109,7 @@ pub struct Storage {
     #[serde(default = "default_size")]
     #[schemars(schema_with = "quantity")]
     pub size: Quantity,
-    /// StorageClass of the volumes, which cannot change. By default, that of the cluster.
+    /// StorageClass of the volumes (immutable). If left out, the cluster's default class is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
@@ -182,7 +182,7 @@ pub(super) fn checked_quantities(schema: &mut Schema) {
             // `type(self)` is missing in the implementation of CEL that `render` uses.
             let rule = json!({
                 "rule": "isQuantity(self) || !('%s'.format([self]) in [self])",
-                "message": "must be a quantity of Kubernetes, such as 500m, 2 or 1Gi",
+                "message": "must be a Kubernetes quantity, such as 500m, 2 or 1Gi",
             });
             quantities["additionalProperties"]["maxLength"] = json!(32);
             quantities["additionalProperties"]["x-kubernetes-validations"] = json!([rule]);
@@ -227,7 +227,7 @@ mod tests {
             let errors = cloud.validate_cel().err();
             assert_eq!(errors.is_none(), is_valid, "{memory}: {errors:?}");
             assert!(
-                is_valid || format!("{errors:?}").contains("must be a quantity"),
+                is_valid || format!("{errors:?}").contains("must be a Kubernetes quantity"),
                 "{errors:?}"
             );
         }

@@ -11,7 +11,7 @@ use super::masters::Masters;
 use super::slaves::Slaves;
 use super::zookeeper::ZooKeeper;
 
-/// An existing Mesos cluster outside of this Kubernetes cluster.
+/// An external cluster: an existing Mesos cluster outside this Kubernetes cluster.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct External {
@@ -19,7 +19,7 @@ pub struct External {
     #[schemars(length(min = 1, max = 9), inner(length(max = 260)))]
     #[x_kube(validation = Rule::new(
         "self.all(member, member.matches('^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?:[0-9]{1,5}$'))"
-    ).message("each of external.zookeeper must be host:port, such as zk1.example.com:2181"))]
+    ).message("each entry of external.zookeeper must be host:port, such as zk1.example.com:2181"))]
     pub zookeeper: Vec<String>,
     /// ZooKeeper path of the masters, as in their `--zk`.
     #[serde(default = "mesos_path")]
@@ -41,11 +41,11 @@ pub struct External {
     /// - `HTTPS`: with TLS. The Secret in `credentialsSecret` must have the key `ca.crt`.
     #[serde(default)]
     pub marathon_scheme: Scheme,
-    /// Secret with the existing cluster's credentials. It must be in this namespace, and can have these keys:
+    /// Secret with the external cluster's credentials. It must be in this namespace, and can have these keys:
     ///
-    /// - `zookeeper`: `user:password` for ZooKeeper's scheme `digest`.
-    /// - `marathon`: `user:password` for HTTP's scheme `Basic`.
-    /// - `ca.crt`: the CA certificates that signed Marathon's certificate, in PEM. Required with `marathonScheme: HTTPS`.
+    /// - `zookeeper`: `user:password` for ZooKeeper's `digest` scheme.
+    /// - `marathon`: `user:password` for HTTP Basic authentication.
+    /// - `ca.crt`: the CA certificates that signed Marathon's certificate, in PEM format. Required with `marathonScheme: HTTPS`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub credentials_secret: Option<String>,

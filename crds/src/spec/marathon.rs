@@ -26,8 +26,8 @@ pub struct Marathon {
     /// - `Mesosphere`: the original, from `image`.
     /// - `MesosCloud`: its successor with the same API, from the operator's image.
     ///
-    /// A change to `MesosCloud` takes the original's apps over, without restarting a task. Only such a cloud can change back:
-    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/takeover.md>
+    /// A change to `MesosCloud` takes over the original's apps without restarting a task. A cloud can change back only after a
+    /// takeover: <https://github.com/mesoscloud/operator/blob/HEAD/docs/takeover.md>
     #[serde(default, skip_serializing_if = "Implementation::is_default")]
     pub implementation: Implementation,
     /// Number of Marathons, one of which leads.
@@ -35,7 +35,8 @@ pub struct Marathon {
     #[schemars(range(max = 9))]
     #[x_kube(validation = Rule::new("self >= 1").message("marathon.replicas must be at least 1"))]
     pub replicas: i32,
-    /// Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, only the way back uses it.
+    /// Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, it is used only
+    /// for changing back to the original.
     #[serde(default = "image")]
     #[schemars(length(min = 1, max = 1024))]
     pub image: String,
@@ -44,7 +45,7 @@ pub struct Marathon {
     #[serde(default = "default_resources")]
     #[schemars(transform = checked_quantities)]
     pub resources: ResourceRequirements,
-    /// ZooKeeper path of Marathon, with its apps, which cannot change.
+    /// ZooKeeper path under which Marathon stores its apps (immutable).
     #[serde(default = "zk_path")]
     #[schemars(length(min = 2, max = 128))]
     #[x_kube(
@@ -58,16 +59,16 @@ pub struct Marathon {
             .message("marathon.zkPath cannot change: Marathon would forget its apps")
     )]
     pub zk_path: String,
-    /// User that tasks run as, unless their app names another. It must exist in the slaves' image. A change makes another master
-    /// the leader once. Slaves with running tasks keep the previous user until these tasks have ended.
+    /// User that tasks run as, unless their app names another. It must exist in the slaves' image. Changing it causes one failover
+    /// of the leading master. Slaves with running tasks keep the previous user until these tasks have terminated.
     #[serde(default = "task_user")]
     #[schemars(length(min = 1, max = 32))]
     #[x_kube(validation = Rule::new("self.matches('^[a-z_][a-z0-9_-]*$')").message(
         "marathon.taskUser must be the name of a user, such as root: Mesos looks it up by name"
     ))]
     pub task_user: String,
-    /// A Secret in this namespace whose keys the apps can name in their `secrets`, with `implementation: MesosCloud`. Everyone who can
-    /// create an app can read all of it. While it or a key is missing, only the apps that need it wait.
+    /// A Secret in this namespace whose keys the apps can name in their `secrets`, with `implementation: MesosCloud`. Anyone who
+    /// can create an app can read the whole Secret. While the Secret or a key is missing, only the apps that need it wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub app_secrets: Option<String>,

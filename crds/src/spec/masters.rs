@@ -10,8 +10,8 @@ use super::common::{PodSettings, Storage, checked_quantities, resources};
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Masters {
-    /// Number of masters: odd, and not changeable between 1 and more. One of them leads. Their quorum is derived from this number.
-    /// With an even number, Mesos' replicated log would never be initialised.
+    /// Number of masters, which must be odd and cannot change from 1 to more or back. One of them leads. Their quorum is derived
+    /// from this number. With an even number, Mesos' replicated log would never be initialised.
     #[serde(default = "replicas")]
     #[schemars(range(max = 9))]
     #[x_kube(
@@ -36,7 +36,7 @@ pub struct Masters {
     /// Volume of each master, for its copy of Mesos' replicated log.
     #[serde(default)]
     pub storage: Storage,
-    /// ZooKeeper path of the masters, which cannot change. Slaves and frameworks find the leading master there.
+    /// ZooKeeper path of the masters (immutable). Slaves and frameworks find the leading master there.
     #[serde(default = "zk_path")]
     #[schemars(length(min = 2, max = 128))]
     #[x_kube(

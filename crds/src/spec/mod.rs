@@ -35,7 +35,7 @@ pub const MAX_NAME_LENGTH: usize = 40;
 
 /// What the cloud consists of. Every field has a default: 3 ZooKeeper servers, 3 masters, 2 Marathons, and 2 slaves on each node.
 ///
-/// But the default images are from 2016, which container runtimes of today may refuse, and the default slaves need Docker on each
+/// However, the default images are from 2016 and current container runtimes may reject them, and the default slaves need Docker on each
 /// node. So set all images, and `slaves.engine`.
 #[derive(CustomResource, KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[kube(
@@ -69,8 +69,8 @@ pub const MAX_NAME_LENGTH: usize = 40;
         marathon::is_own("self"),
         marathon::is_own("oldSelf")
     )).message(
-        "marathon.implementation cannot change to the original, which has never had this cloud's apps: create a second cloud with the \
-         original, and bring the apps there with `kubectl mesos export`"
+        "marathon.implementation cannot change to the original, which has never had this cloud's apps: create a second \
+         cloud with the original, and move the apps there with `kubectl mesos export`"
     )
 )]
 #[serde(rename_all = "camelCase")]
@@ -106,9 +106,10 @@ pub const MAX_NAME_LENGTH: usize = 40;
     )
 )]
 pub struct MesosCloudSpec {
-    /// An existing Mesos cluster outside of this Kubernetes cluster. The MesosCloud then consists only of proxies in front of it,
-    /// and its MarathonApps run there. This block can be neither added to a cloud nor removed from it. An administrator must first
-    /// allow connections to the existing cluster's network: <https://github.com/mesoscloud/operator/blob/HEAD/docs/security.md>
+    /// An external cluster: an existing Mesos cluster outside this Kubernetes cluster. The MesosCloud then consists only of proxies
+    /// in front of it, and its MarathonApps run there. This field cannot be added to or removed from an existing cloud. An
+    /// administrator must first allow connections to the external cluster's network:
+    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/security.md>
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<External>,
     /// ZooKeeper, where Mesos and Marathon elect their leaders and Marathon stores its apps.
@@ -127,7 +128,7 @@ pub struct MesosCloudSpec {
     #[serde(default)]
     pub proxies: Proxies,
     /// When the pods of a running cloud are recreated after an upgrade of the operator. Slaves are never recreated automatically,
-    /// because their tasks end with them.
+    /// because that stops their tasks.
     #[serde(default)]
     pub updates: Updates,
     /// Backups on a schedule, in a bucket or on a volume: <https://github.com/mesoscloud/operator/blob/HEAD/docs/backup.md>

@@ -28,16 +28,16 @@ pub struct Proxies {
     #[schemars(transform = checked_quantities)]
     pub resources: ResourceRequirements,
     /// Milliseconds for which a request waits for a new leader before it gets a 503. Only GET, HEAD and OPTIONS requests wait. With
-    /// 0, none does. The clients of an app that has no task wait about as long.
+    /// 0, no request waits. The clients of an app that has no task wait about as long.
     #[serde(default = "hold_timeout")]
     #[schemars(range(min = 0, max = 30000))]
     pub hold_timeout: i32,
     /// The Services in front of the proxies of Mesos, Marathon and ZooKeeper.
     #[serde(default)]
     pub service: ProxyService,
-    /// Clients that can connect to the proxies, and to tasks with `slaves.engine: Pod`, as in a NetworkPolicy. If left out, these
-    /// are the pods of the cloud's own namespace, or everybody if `service.type` publishes the proxies outside of the cluster. If
-    /// it is set, published proxies answer only at the nodes where their pods run.
+    /// Clients that can connect to the proxies, and to tasks with `slaves.engine: Pod`, as in a NetworkPolicy. If left out, only
+    /// the pods of the cloud's own namespace can connect, or anyone if `service.type` publishes the proxies outside of the cluster.
+    /// If it is set, published proxies respond only on the nodes where their pods run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(validation = Rule::new(
@@ -45,7 +45,7 @@ pub struct Proxies {
     ).message("each entry of proxies.from must have either an ipBlock, or a podSelector, a namespaceSelector or both"))]
     pub from: Vec<NetworkPolicyPeer>,
     /// Secret with the users of the Mesos and Marathon proxies. Each key is a user's name, and its value the password. These
-    /// proxies then refuse everybody else. The ZooKeeper proxy has no users.
+    /// proxies then reject all other clients. The ZooKeeper proxy has no users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new("has(self.name) && self.name != ''")
         .message("proxies.users.name must name a Secret"))]
@@ -56,7 +56,7 @@ pub struct Proxies {
     #[x_kube(validation = Rule::new("has(self.name) && self.name != ''")
         .message("proxies.certificate.name must name a Secret"))]
     pub certificate: Option<LocalObjectReference>,
-    /// The proxy in front of the apps, which gives each an address. `apps: {}` enables it, and restarts nothing:
+    /// The proxy in front of the apps, which gives each app an address. `apps: {}` enables it, and restarts nothing:
     /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub apps: Option<Box<AppsProxy>>,
@@ -114,7 +114,7 @@ pub struct ProxyService {
 #[derive(KubeSchema, Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ProxyPorts {
-    /// Port of Mesos, where the leading master answers.
+    /// Port of Mesos, which routes to the leading master.
     #[serde(default = "mesos_port")]
     #[schemars(range(min = 1, max = 65535))]
     pub mesos: i32,

@@ -12,7 +12,7 @@ use super::common::{PodSettings, checked_quantities, resources, without_default}
 /// The Mesos slaves, which newer versions call agents.
 ///
 /// A slave is identified by its hostname, port, resources and attributes. If one of them changes, Mesos 0.28.1 treats it as a new
-/// slave, and the tasks of the old one end.
+/// slave, and the tasks of the old one are terminated.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -31,16 +31,16 @@ use super::common::{PodSettings, checked_quantities, resources, without_default}
     ).message("the slaves' own ports (basePort and following) must be outside taskPorts")
 )]
 pub struct Slaves {
-    /// Whose Docker runs the tasks.
+    /// Which Docker engine runs the tasks.
     ///
     /// - `Node`: the node's own, which clusters such as EKS, GKE and AKS do not have.
     /// - `Pod`: one in each slave's pod, which needs nothing on the nodes. The tasks' persistent volumes are lost with the pod.
     ///
-    /// Either way, the namespace must admit privileged pods.
+    /// Either way, the namespace must allow privileged pods.
     #[serde(default)]
     pub engine: Engine,
-    /// Docker in the slaves' pods, with `engine: Pod`. It pulls the images of the tasks with the credentials in `imagePullSecrets`,
-    /// and loses them when the pod is deleted.
+    /// Docker in the slaves' pods, with `engine: Pod`. It pulls the images of the tasks with the credentials in `imagePullSecrets`.
+    /// The images are lost when the pod is deleted.
     #[serde(default)]
     pub pod_engine: PodEngine,
     /// Number of slaves on each selected node. With `engine: Node` they share its Docker and its `taskPorts`, so a change replaces
@@ -49,12 +49,12 @@ pub struct Slaves {
     #[schemars(range(max = 16))]
     #[x_kube(validation = Rule::new("self >= 1").message("slaves.perNode must be at least 1"))]
     pub per_node: i32,
-    /// Image with `mesos-slave` or `mesos-agent`, configured by `MESOS_*` variables. If it has an `/entrypoint.sh`, that starts the
-    /// slave.
+    /// Image with `mesos-slave` or `mesos-agent`, configured by `MESOS_*` variables. If it has an `/entrypoint.sh`, that script
+    /// starts the slave.
     #[serde(default = "image")]
     #[schemars(length(min = 1, max = 1024))]
     pub image: String,
-    /// Docker client for slaves whose image has none that their Docker accepts.
+    /// Docker client to use if the slaves' image has no client that their Docker engine accepts.
     #[serde(default)]
     pub docker_client: DockerClient,
     /// Whether the containers of tasks resolve names as a pod in the cloud's namespace does, so that they find Services.
@@ -86,9 +86,9 @@ pub struct Slaves {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_073_741_824))]
     pub disk: Option<i64>,
-    /// Ports of each node for tasks, chosen by the operator if left out. The slaves of a node divide them. The operator chooses a
-    /// thousand that no other cloud uses, 29000 to 29999 for the first cloud, and does not change them. If you set this, set both
-    /// ends: their defaults, 31000 and 32000, are among the ports that Kubernetes uses for Services.
+    /// Ports of each node for tasks, chosen by the operator if left out. The slaves of a node divide them. The operator chooses
+    /// 1,000 ports that no other cloud uses, 29000 to 29999 for the first cloud, and does not change them. If you set this, set
+    /// both ends: their defaults, 31000 and 32000, are among the ports that Kubernetes uses for Services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task_ports: Option<PortRange>,
     /// How Mesos runs tasks, in order of preference.
@@ -102,7 +102,7 @@ pub struct Slaves {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "attributes")]
     pub attributes: BTreeMap<String, String>,
-    /// Folder for the slaves' state and their tasks' sandboxes, which cannot change. With `engine: Node`, it is on the node, and
+    /// Directory for the slaves' state and their tasks' sandboxes (immutable). With `engine: Node`, it is on the node, and
     /// has the same path in the slaves' pods, because the node's Docker uses paths in it.
     #[serde(default = "work_dir")]
     #[schemars(length(min = 2, max = 256))]
@@ -113,7 +113,7 @@ pub struct Slaves {
             .message("slaves.workDir cannot change: the slaves would forget the tasks they run")
     )]
     pub work_dir: String,
-    /// Additional files or folders of the node for the slaves, such as a library that the image lacks.
+    /// Additional files or directories of the node to mount in the slaves, such as a library that the image lacks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub extra_mounts: Vec<HostMount>,
@@ -180,8 +180,7 @@ impl Default for PodEngine {
     }
 }
 
-/// A Docker client that replaces the one in the slaves' image: Docker engines of today refuse the client of 2016 in mesoscloud's
-/// image.
+/// A Docker client that replaces the one in the slaves' image: current Docker engines reject the client from 2016 in the default image.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DockerClient {
     /// Image with a statically linked `docker`, such as the official one. It is pulled only if it is needed.
@@ -250,7 +249,7 @@ impl Containerizer {
     }
 }
 
-/// A file or folder of the node that is mounted in the slave.
+/// A file or directory of the node that is mounted in the slave.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HostMount {

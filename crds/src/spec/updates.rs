@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::common::without_default;
 
-/// When the pods of a running cloud are recreated because a newer operator makes different pods from the same spec. Slaves are
-/// never recreated automatically: their tasks end with them.
+/// When the pods of a running cloud are recreated because a newer operator generates different pods from the same spec. Slaves are
+/// never recreated automatically, because that stops their tasks.
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -49,7 +49,7 @@ pub struct UpdateWindow {
     /// Time at which the window opens, such as `02:30`.
     #[schemars(length(max = 5))]
     #[x_kube(validation = Rule::new("self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')")
-        .message("updates.windows.from must be a time of the day such as 02:30"))]
+        .message("updates.windows.from must be a time of day such as 02:30"))]
     pub from: String,
     /// Hours for which it stays open.
     #[schemars(range(min = 1, max = 24))]

@@ -16,8 +16,8 @@ use super::common::{PodSettings, Storage, checked_quantities, resources};
     )
 )]
 pub struct ZooKeeper {
-    /// Number of servers: odd, and not changeable between 1 and more. An even number tolerates no more failures than the odd number
-    /// below it.
+    /// Number of servers, which must be odd and cannot change from 1 to more or back. An even number tolerates no more failures
+    /// than the odd number below it.
     #[serde(default = "replicas")]
     #[schemars(range(max = 9))]
     #[x_kube(
@@ -46,9 +46,9 @@ pub struct ZooKeeper {
     #[serde(default = "tick_time")]
     #[schemars(range(min = 200, max = 10000))]
     pub tick_time: i32,
-    /// Longest session in milliseconds: when a node is lost, its leader is replaced after this time. Mesos 0.28.1 always requests
-    /// 10 s, so this setting shortens its sessions. Marathon 1.6 and newer, as the tag of its image shows, gets at least 10 s,
-    /// because it exits when ZooKeeper does not answer for two thirds of its session.
+    /// Maximum session timeout in milliseconds: when a node is lost, its leader is replaced after this time. Mesos 0.28.1 always
+    /// requests 10 s, so this setting shortens its sessions. Marathon 1.6 and newer, as the tag of its image shows, gets at least
+    /// 10 s, because it exits when ZooKeeper does not respond for two thirds of its session.
     #[serde(default = "max_session_timeout")]
     #[schemars(range(min = 1000, max = 60000))]
     pub max_session_timeout: i32,
