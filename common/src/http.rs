@@ -63,7 +63,7 @@ where
         let is_complete = timeout(LONG_TIME, rest).await;
         TURNS.note(from, !matches!(is_complete, Ok(Ok(true))));
         if !is_complete?? {
-            return Err(format!("the answer has more than {} MiB", LONGEST >> 20).into());
+            return Err(format!("the response is larger than {} MiB", LONGEST >> 20).into());
         }
         turn = Some(taken);
     }
@@ -151,7 +151,7 @@ impl Connection {
     pub async fn get(&mut self, path: &str) -> Result<Text, Error> {
         let answer = self.request(path).await?;
         if answer.status() != StatusCode::OK {
-            return Err(format!("{path} answers {}", answer.status()).into());
+            return Err(format!("{path} returned {}", answer.status()).into());
         }
         Ok(answer.into_body())
     }

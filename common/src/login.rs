@@ -82,7 +82,8 @@ impl Login {
                 let ca = Certificate::from_pem_bundle(ca.as_bytes()).unwrap_or_default();
                 if ca.is_empty() {
                     return Err(
-                        "the key ca.crt of external.credentialsSecret has no certificates in PEM".to_owned(),
+                        "the key ca.crt of external.credentialsSecret has no certificates in PEM format"
+                            .to_owned(),
                     );
                 }
                 let builder = builder.tls_certs_only(ca);

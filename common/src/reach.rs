@@ -72,13 +72,13 @@ pub fn admit(
     if is_special(ip) {
         Err("is a loopback, link-local, multicast or reserved address, to which the operator never connects")
     } else if is_in(&cluster.pods) {
-        Err("belongs to a pod of this Kubernetes cluster, not to an existing Mesos cluster outside of it")
+        Err("belongs to a pod of this Kubernetes cluster, not to an external cluster")
     } else if is_in(&cluster.services) {
-        Err("belongs to a Service of this Kubernetes cluster, not to an existing Mesos cluster outside of it")
+        Err("belongs to a Service of this Kubernetes cluster, not to an external cluster")
     } else if !is_in(&networks.0) {
         Err(
-            "is in no network that the operator may connect to: ask an administrator to add it to externalNetworks in the operator's \
-             Helm chart (--external-networks)",
+            "is not in a network that the operator may connect to: ask an administrator to add it to externalNetworks in \
+             the operator's Helm chart (--external-networks)",
         )
     } else {
         Ok(Destination(SocketAddrV4::new(ip, address.port())))
@@ -103,7 +103,7 @@ mod tests {
         };
         let everything = "0.0.0.0/0";
         let [ipv6, special, pod] = ["is an IPv6 address", "is a loopback", "belongs to a pod"];
-        let [service, not_listed] = ["belongs to a Service", "is in no network"];
+        let [service, not_listed] = ["belongs to a Service", "is not in a network"];
         let table = [
             ("10.1.2.3", "10.1.0.0/16", Ok("10.1.2.3:2181")),
             ("10.1.2.3", "192.168.7.0/24, 10.1.2.3/32", Ok("10.1.2.3:2181")),

@@ -16,7 +16,7 @@ pub trait Message: Serialize + DeserializeOwned {
 #[derive(Debug, Error)]
 pub enum Error {
     /// It is invalid or incomplete.
-    #[error("not a message of this kind: {0}")]
+    #[error("the message does not have the expected format: {0}")]
     Malformed(#[from] serde_json::Error),
     /// It was written for a newer release.
     #[error("it has version {version}, but this release supports only versions up to {newest}")]

@@ -39,12 +39,15 @@ impl Votes {
 impl fmt::Display for Votes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            Self { voting: 0, .. } => f.write_str("no replica votes"),
+            Self { voting: 0, .. } => f.write_str("no replica is voting"),
             Self {
                 voting,
                 quorum: Self::UNKNOWN,
-            } => write!(f, "{voting} vote, and one of them does not report the quorum"),
-            Self { voting, quorum } => write!(f, "{voting} vote, and the quorum is {quorum}"),
+            } => write!(
+                f,
+                "voting replicas: {voting}, one of which does not report the quorum"
+            ),
+            Self { voting, quorum } => write!(f, "voting replicas: {voting}, quorum: {quorum}"),
         }
     }
 }

@@ -13,10 +13,11 @@ pub enum Error {
     #[error(transparent)]
     Marathon(#[from] marathon::Error),
     #[error(
-        "the operator needs the name of the ConfigMap {0} for its record of the apps, but somebody else created that ConfigMap: rename it"
+        "the operator keeps its record of the apps in a ConfigMap named {0}, but somebody else created a ConfigMap with \
+         that name: rename it"
     )]
     ForeignRecord(String),
-    #[error("the pass took longer than {} s", .0.as_secs())]
+    #[error("the reconciliation took longer than {} s", .0.as_secs())]
     TooLong(Duration),
 }
 

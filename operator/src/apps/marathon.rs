@@ -35,10 +35,10 @@ const APPS: &str = "/v2/apps?embed=apps.counts&embed=apps.deployments&embed=apps
 
 #[derive(Debug, Error)]
 pub enum Error {
-    #[error("Marathon does not answer: {0}")]
+    #[error("Marathon does not respond: {0}")]
     Unreachable(String),
     /// It has an internal error, or is not ready.
-    #[error("Marathon has failed: {0}")]
+    #[error("Marathon returned an error: {0}")]
     Failed(String),
     /// Its other deployments come first.
     #[error("{0}")]

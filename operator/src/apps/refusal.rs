@@ -23,7 +23,7 @@ pub fn explain_refusal(status: StatusCode, body: &[u8]) -> String {
     let detail = |detail: &Detail| format!("{}: {}", detail.path, detail.errors.join(", "));
     let details: Vec<_> = refusal.details.iter().map(detail).collect();
     match (refusal.message.as_str(), details.as_slice()) {
-        ("", _) => format!("it answers {status}"),
+        ("", _) => format!("it returned {status}"),
         (message, []) => message.to_owned(),
         (message, details) => format!("{message}: {}", details.join("; ")),
     }
@@ -35,8 +35,8 @@ pub fn name_taken_id(message: String, id: &str) -> String {
         return message;
     }
     format!(
-        "{message} Marathon has a group {id}, perhaps an empty one, or an app whose id is the beginning of {id}: choose another id, or \
-         delete the group (DELETE /v2/groups{id}, which also deletes all apps in it) or that app."
+        "{message} Marathon has a group {id}, perhaps an empty one, or an app whose id is a prefix of {id}: choose \
+         another id, or delete the group (DELETE /v2/groups{id}, which also deletes all apps in it) or that app."
     )
 }
 
@@ -58,7 +58,7 @@ mod tests {
                 "Object is not valid: /healthChecks(0): must have a port; /id: a, b",
             ),
             (locked.to_string(), "App is locked"),
-            ("<html>".to_owned(), "it answers 422 Unprocessable Entity"),
+            ("<html>".to_owned(), "it returned 422 Unprocessable Entity"),
         ] {
             let explained = explain_refusal(StatusCode::UNPROCESSABLE_ENTITY, body.as_bytes());
             assert_eq!(explained, expected);

@@ -126,7 +126,7 @@ fn judge(
         }
         (Outcome::Applied, Some(running)) => (running, reason::APP_READY, None),
         (Outcome::AppliedWithOldConfig(why), Some(running)) => {
-            let remark = format!("{why}, so the app keeps the variables that it has");
+            let remark = format!("{why}, so the app keeps its current environment variables");
             (running, reason::APP_READY, Some(remark))
         }
         (Outcome::Drifted, Some(running)) => {

@@ -45,9 +45,9 @@ pub enum Command {
     Crd,
     /// Prints every object of a cloud, without a cluster.
     Render(render::Render),
-    /// Runs beside each HAProxy of a cloud.
+    /// Runs as a sidecar of each HAProxy of a cloud.
     ProxyAgent(proxy_agent::ProxyAgent),
-    /// Runs beside each member of a cloud, notices when it fails, and answers probes.
+    /// Runs as a sidecar of each member of a cloud, detects when the member fails, and responds to probes.
     #[command(subcommand)]
     Guard(guard::Guard),
     /// Prepares a slave's pod.

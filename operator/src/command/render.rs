@@ -97,7 +97,7 @@ fn render_one(cloud: &MesosCloud, options: &Render, yaml: &mut String) -> Result
         return Err(format!("{name} is invalid: {}", reasons.join("; ")));
     }
     if cloud.metadata.name.is_none() {
-        return Err("the MesosCloud lacks metadata.name".to_owned());
+        return Err("the MesosCloud has no metadata.name".to_owned());
     }
     // As for the first cloud of a cluster.
     let (host_ports, port_conflict) = assign(cloud, &mut Vec::new(), &Record::new());
@@ -129,7 +129,7 @@ fn render_one(cloud: &MesosCloud, options: &Render, yaml: &mut String) -> Result
     let mut world = World::of_new_cloud();
     let mut actions = match plan(&world) {
         Step::Change { actions, .. } => actions,
-        other => return Err(format!("this requires a cluster: {other:?}")),
+        other => return Err(format!("this cannot be rendered without a cluster: {other:?}")),
     };
     // The members and slaves follow in a second step, when ZooKeeper's Services exist.
     for action in &actions {
@@ -253,16 +253,22 @@ mod tests {
         for (spec, expected) in [
             ("zookeeper: {tickTime: 0}", "tickTime: 0 is less than 200"),
             ("slaves: {cpus: 5000}", "spec.slaves.cpus: 5000 is more than 4096"),
-            ("masters: {image: ''}", "image has less than 1 character"),
+            ("masters: {image: ''}", "image has fewer than 1 character"),
             (
                 "slaves: {containerizers: []}",
-                "containerizers has less than 1 item",
+                "containerizers has fewer than 1 item",
             ),
             ("slaves: {attributes: {rack: 'a b'}}", "rack must match"),
             ("marathon: {env: [{name: A}, {name: A}]}", "env[1]: another item"),
             ("masters: {replicas: 2}", "masters.replicas must be odd"),
-            ("masters: {podOverrides: {sepc: {}}}", "sepc is not a field"),
-            ("proxies: {podOverrides: {sepc: {}}}", "sepc is not a field"),
+            (
+                "masters: {podOverrides: {sepc: {}}}",
+                "sepc is not a Kubernetes field",
+            ),
+            (
+                "proxies: {podOverrides: {sepc: {}}}",
+                "sepc is not a Kubernetes field",
+            ),
         ] {
             let file = tempfile::NamedTempFile::new().unwrap();
             let cloud = format!(

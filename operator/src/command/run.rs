@@ -50,8 +50,8 @@ pub struct Run {
     /// How many clouds with `spec.updates.policy: Automatic` a newer operator updates at the same time.
     #[arg(long, env = "MESOSCLOUD_CONCURRENT_UPDATES", default_value_t = 1)]
     concurrent_updates: usize,
-    /// Networks in which clouds can have an existing Mesos cluster (`spec.external`), as a comma-separated list such as
-    /// `10.1.0.0/16,192.168.7.0/24`. Default: none. Pods, Services, loopback and link-local addresses are always refused.
+    /// Networks in which clouds can have an external cluster (`spec.external`), as a comma-separated list such as
+    /// `10.1.0.0/16,192.168.7.0/24`. Default: none. Pods, Services, loopback and link-local addresses are always rejected.
     #[arg(
         long,
         env = "MESOSCLOUD_EXTERNAL_NETWORKS",
@@ -81,7 +81,7 @@ pub enum Error {
     #[error("the operator's own image is unknown: {0}. Set --operator-image, or POD_NAME and POD_NAMESPACE.")]
     Image(String),
     /// Another operator may be working now. This one exits, and becomes the standby when it is restarted.
-    #[error("the Lease was lost: another operator has it, or it was not renewed in time")]
+    #[error("lost the Lease: another operator holds it, or it was not renewed in time")]
     LeaseLost,
     /// Health endpoints or signal handlers could not be set up.
     #[error("failed to set up the process: {0}")]
@@ -119,7 +119,7 @@ fn raise_file_limit() {
         ..limit
     };
     if let Err(error) = setrlimit(Resource::Nofile, raised) {
-        tracing::warn!(%error, "the limit of open files cannot be raised");
+        tracing::warn!(%error, "failed to raise the limit on open files");
     }
 }
 
@@ -131,7 +131,7 @@ async fn work(
 ) -> Result<(), Error> {
     let ended = async {
         if let Err(error) = shutdown::requested().await {
-            tracing::error!(%error, "signals cannot be received");
+            tracing::error!(%error, "failed to listen for signals");
         }
     };
     let ended = ended.shared();
@@ -204,7 +204,7 @@ async fn work(
     let leadership = Leadership::new(client, namespace, pod_name);
     // A standby counts as ready.
     readiness.set(true);
-    tracing::info!("standing by until no other operator is working");
+    tracing::info!("standing by until the Lease is free");
     let lease = tokio::select! {
         lease = leadership.acquire() => lease,
         () = ended.clone() => return Ok(()),
@@ -218,7 +218,7 @@ async fn work(
     };
     tokio::select! {
         () = run(writing) => {}
-        () = in_time => tracing::warn!("a pass did not finish in time; the next operator will continue"),
+        () = in_time => tracing::warn!("a reconciliation did not finish in time; the next operator will continue it"),
         () = leadership.hold(lease) => return Err(Error::LeaseLost),
     }
     leadership.release().await;
@@ -260,7 +260,7 @@ async fn own_image(client: &Client, pod: Option<&str>, namespace: Option<&str>) 
                 return Err(Error::Image(format!("pod {name} cannot be read: {status}")));
             }
             // Exiting would only make the kubelet delay the restarts.
-            Err(error) => tracing::warn!(%error, "the API server does not answer"),
+            Err(error) => tracing::warn!(%error, "the API server does not respond"),
         }
         sleep(PAUSE).await;
     };

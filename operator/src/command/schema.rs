@@ -80,7 +80,7 @@ fn check(schema: &JSONSchemaProps, value: &Value, path: &str, found: &mut Vec<St
 fn wrong_size(path: &str, what: &str, size: usize, limits: (Option<i64>, Option<i64>)) -> Option<String> {
     let size = i64::try_from(size).unwrap_or(i64::MAX);
     match limits {
-        (Some(least), _) if size < least => Some(format!("{path} has less than {least} {what}")),
+        (Some(least), _) if size < least => Some(format!("{path} has fewer than {least} {what}")),
         (_, Some(most)) if size > most => Some(format!("{path} has more than {most} {what}s")),
         _ => None,
     }

@@ -168,7 +168,7 @@ async fn pods_refused(client: &Client, id: &CloudId, uid: &str) -> Option<String
             last_refusal(&events).map(str::to_owned)
         }
         Err(error) => {
-            tracing::warn!(%error, "the reason why there are no pods is unknown");
+            tracing::warn!(%error, "failed to find out why no pods are created");
             None
         }
     }

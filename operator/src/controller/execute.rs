@@ -33,7 +33,7 @@ enum Error {
     ApiServer(#[from] kube::Error),
     /// An object of that name exists, and does not belong to the cloud.
     #[error(
-        "{0} exists and does not belong to this cloud: rename or delete it, or name the cloud differently"
+        "{0} exists and does not belong to this cloud: rename or delete it, or give the cloud another name"
     )]
     Foreign(String),
 }
@@ -94,10 +94,12 @@ impl Pass<'_> {
             let memories = &self.ctx.memories;
             let session = memories.of(self.object, |memory| memory.elections.session());
             match withdraw(session, &electorate, &left).await {
-                Ok(true) => tracing::info!(%pod, node, "it is gone: its candidacy is withdrawn"),
+                Ok(true) => {
+                    tracing::info!(%pod, node, "withdrew the candidacy of a master whose pod is gone")
+                }
                 Ok(false) => {}
                 Err(error) => {
-                    tracing::warn!(%pod, %error, "the candidacy of a master that is gone stays for now");
+                    tracing::warn!(%pod, %error, "failed to withdraw the candidacy of a master whose pod is gone");
                 }
             }
         }
@@ -220,7 +222,7 @@ impl Pass<'_> {
             tracing::warn!(
                 service,
                 address,
-                "the address of a deleted Service is not released"
+                "timed out waiting for the address of a deleted Service to be released"
             );
         }
     }

@@ -83,7 +83,8 @@ async fn has_tasks(master: SocketAddr, framework: &str) -> Known<bool> {
             Ok(master) => return master.has_tasks_of(framework),
             // It would never be known, and no app would be sent again.
             Err(Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)) => {
-                tracing::warn!(%master, framework, "the master requires a login, so tasks of Marathon's former framework may run unnoticed");
+                tracing::warn!(%master, framework, "the master requires credentials, so tasks of Marathon's former \
+                    framework may run unnoticed");
                 return Known::Known(false);
             }
             Err(_) => {}

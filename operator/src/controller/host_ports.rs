@@ -94,8 +94,8 @@ async fn read(ctx: &Context) -> kube::Result<StoredPorts> {
     let data = found.and_then(|map| map.data).unwrap_or_default().into_iter();
     let recorded = data.filter_map(|(key, given)| {
         let given = serde_json::from_str(&given);
-        let given =
-            given.inspect_err(|error| tracing::warn!(cloud = key, %error, "invalid record of its ports"));
+        let given = given
+            .inspect_err(|error| tracing::warn!(cloud = key, %error, "invalid record of the cloud's ports"));
         Some((key, given.ok()?))
     });
     let recorded: Record = recorded.collect();
@@ -127,7 +127,7 @@ async fn read(ctx: &Context) -> kube::Result<StoredPorts> {
     match write(ctx, version.clone(), clouds.clone()).await {
         // Clouds that keep their ports need no record.
         Err(error) if needs_person(&error) => {
-            tracing::warn!(%error, "the record of the nodes' ports cannot be written");
+            tracing::warn!(%error, "failed to write the record of the nodes' ports");
             Ok(StoredPorts { version, clouds })
         }
         written => written,

@@ -33,7 +33,7 @@ const LONGEST_REQUEST: Duration = Duration::from_secs(5);
 
 /// A request that was not sent.
 #[derive(Clone, Copy, Debug, Error)]
-#[error("this operator has not renewed its Lease, so another may be at work: nothing is written")]
+#[error("this operator has not renewed its Lease, so another one may be active: nothing is written")]
 struct NotHeld;
 
 /// The Lease, from the point of view of this process.
@@ -92,11 +92,11 @@ impl Leadership {
                             Ok(Some(taken)) => return taken,
                             // Another process was faster.
                             Ok(None) => {}
-                            Err(error) => tracing::warn!(error, "the Lease cannot be taken"),
+                            Err(error) => tracing::warn!(error, "failed to acquire the Lease"),
                         }
                     }
                 }
-                Err(error) => tracing::warn!(error, "the Lease cannot be read"),
+                Err(error) => tracing::warn!(error, "failed to read the Lease"),
             }
             let left = held_until.saturating_duration_since(Instant::now());
             sleep(if left.is_zero() { PAUSE } else { PAUSE.min(left) }).await;
@@ -116,7 +116,7 @@ impl Leadership {
             match timeout(left, renewal).await {
                 Ok((before, Ok(Some(renewed)))) => (lease, renewed_at) = (renewed, before),
                 Ok((_, Ok(None))) | Err(_) => return,
-                Ok((_, Err(error))) => tracing::warn!(error, "the Lease is not renewed"),
+                Ok((_, Err(error))) => tracing::warn!(error, "failed to renew the Lease"),
             }
         }
     }
@@ -136,7 +136,7 @@ impl Leadership {
     async fn read(&self) -> Result<Option<Lease>, String> {
         match timeout(LONGEST_REQUEST, self.leases.get_opt(MANAGER)).await {
             Ok(found) => found.map_err(|error| error.to_string()),
-            Err(_) => Err("the API server does not answer".to_owned()),
+            Err(_) => Err("the API server does not respond".to_owned()),
         }
     }
 
@@ -153,7 +153,7 @@ impl Leadership {
             Some(())
         };
         if !matches!(timeout(LONGEST_REQUEST, released).await, Ok(Some(()))) {
-            tracing::warn!("the Lease could not be released: the next operator has to wait until it expires");
+            tracing::warn!("failed to release the Lease: the next operator has to wait until it expires");
         }
     }
 
@@ -182,7 +182,7 @@ impl Leadership {
             }
             Ok(Err(kube::Error::Api(status))) if status.code == 404 || status.code == 409 => Ok(None),
             Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err("the API server does not answer".to_owned()),
+            Err(_) => Err("the API server does not respond".to_owned()),
         }
     }
 

@@ -76,7 +76,7 @@ enum Error {
     Execute(String),
     #[error("failed to write the status: {0}")]
     Status(#[source] Box<kube::Error>),
-    #[error("the pass took longer than {} s", LONGEST_PASS.as_secs())]
+    #[error("the reconciliation took longer than {} s", LONGEST_PASS.as_secs())]
     TooLong,
 }
 
@@ -328,6 +328,6 @@ fn retry(written: Arc<WrittenCloud>, error: &Error, ctx: Arc<Context>) -> Action
     let pause = shortest
         .saturating_mul(2_u32.saturating_pow(failures - 1))
         .min(longest);
-    tracing::warn!(%cloud, %error, ?pause, "pass failed");
+    tracing::warn!(%cloud, %error, ?pause, "reconciliation failed");
     Action::requeue(pause)
 }

@@ -37,11 +37,17 @@ async fn create(client: Client, namespace: String, jobs: Vec<Job>) {
     for job in jobs {
         let name = job.name_any();
         match api.create(&PostParams::default(), &job).await {
-            Ok(_) => tracing::info!(namespace, name, "a folder of slaves is removed from its node"),
+            Ok(_) => tracing::info!(
+                namespace,
+                name,
+                "removing a work directory of slaves from its node"
+            ),
             // Another operator has created it.
             Err(kube::Error::Api(status)) if status.code == 409 => {}
             // The namespace may have been deleted with the cloud.
-            Err(error) => tracing::warn!(namespace, name, %error, "a folder of slaves stays on its node"),
+            Err(error) => {
+                tracing::warn!(namespace, name, %error, "failed to remove a work directory of slaves from its node")
+            }
         }
     }
 }

@@ -66,15 +66,15 @@ fn judge(name: &str, answer: &str) -> Answer {
         return Answer { leads, obstacle };
     }
     let what = if answer.contains("not currently serving requests") {
-        "is part of no quorum: start the others, or remove it from external.zookeeper"
+        "is not part of a quorum: start the other servers, or remove it from external.zookeeper"
     } else if answer.contains("not in the whitelist") {
-        "does not answer the command srvr, by which the proxy recognises servers that are ready: allow it there \
+        "does not allow the command srvr, which the proxy uses to check that a server is ready: allow it there \
          (4lw.commands.whitelist=srvr)"
     } else if answer.is_empty() {
-        "accepts a connection but does not answer: correct its address in external.zookeeper, or raise maxClientCnxns there, which \
-         limits the connections from one address"
+        "accepts a connection but does not respond: correct its address in external.zookeeper, or raise maxClientCnxns \
+         there, which limits the connections from one address"
     } else {
-        "does not answer as a ZooKeeper does: correct its address in external.zookeeper"
+        "does not respond like a ZooKeeper server: correct its address in external.zookeeper"
     };
     Answer::failed(Finding::new(reason::UNREACHABLE, format!("{name} {what}")))
 }
@@ -99,8 +99,8 @@ pub async fn leader(component: Component, name: String, access: Access) -> (Sock
 
 fn unreachable(name: &str, address: SocketAddr, why: &str) -> Finding {
     let message = format!(
-        "the operator cannot reach {name} at {address}: {why}. Check firewalls between this Kubernetes cluster and the existing Mesos \
-         cluster."
+        "the operator cannot reach {name} at {address}: {why}. Check firewalls between this Kubernetes cluster and the \
+         external cluster."
     );
     Finding::new(reason::UNREACHABLE, message)
 }
@@ -113,12 +113,12 @@ mod tests {
     fn the_answer_of_a_zookeeper_is_recognised() {
         let alone = "This ZooKeeper instance is not currently serving requests\n";
         let refused = "srvr is not executed because it is not in the whitelist.\n";
-        let other = "does not answer as a ZooKeeper does";
+        let other = "does not respond like a ZooKeeper server";
         let table = [
             ("Zookeeper version: 3.4.8\nMode: leader\n", true, None),
             ("Zookeeper version: 3.4.8\nMode: standalone\n", true, None),
             ("Zookeeper version: 3.4.8\nMode: follower\n", false, None),
-            (alone, false, Some("is part of no quorum")),
+            (alone, false, Some("is not part of a quorum")),
             (refused, false, Some("4lw.commands.whitelist")),
             ("HTTP/1.1 400 Bad Request\r\n\r\n", false, Some(other)),
             // It closes the connection if there are too many.

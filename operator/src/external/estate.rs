@@ -65,8 +65,8 @@ impl Member {
 /// A login is missing or wrong: this key of the Secret.
 pub fn login_required(what: &str, key: &str) -> Finding {
     let message = format!(
-        "{what} requires a valid login: put user:password into the key {key} of the Secret that external.credentialsSecret \
-         names"
+        "{what} requires valid credentials: put user:password into the key {key} of the Secret that \
+         external.credentialsSecret names"
     );
     Finding::new(reason::LOGIN_REQUIRED, message)
 }
@@ -86,7 +86,7 @@ pub fn without_candidates(who: &str, field: &str, path: &str, folders: &[Listing
         None => "does not exist".to_owned(),
     };
     let message = format!(
-        "the {who}' election folder in ZooKeeper {what}: external.{field} is {path}, and has to be the path in their --zk"
+        "the {who}' election path in ZooKeeper {what}: external.{field} is {path}, and has to be the path in their --zk"
     );
     Some(Finding::new(reason::NO_CANDIDATES, message))
 }

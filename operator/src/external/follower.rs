@@ -215,7 +215,7 @@ impl Follower {
                 None => refused("does not exist in this namespace".to_owned()),
             },
             Err(kube::Error::Api(status)) if status.code == 403 => refused(format!(
-                "cannot be read by the operator: give its account a Role with the verb list for this Secret ({})",
+                "cannot be read by the operator: give its ServiceAccount a Role with the verb list for this Secret ({})",
                 status.message
             )),
             // The last known one is still used.

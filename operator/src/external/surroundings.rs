@@ -85,7 +85,7 @@ impl Surroundings {
         }
         let found = timeout(PATIENCE, lookup_host(name)).await;
         let found = found.unwrap_or_else(|_| Err(std::io::ErrorKind::TimedOut.into()));
-        let unresolved = |error| format!("the operator finds no address of {name}: {error}");
+        let unresolved = |error| format!("the operator cannot resolve {name}: {error}");
         let found = found.map_err(|error| Finding::new(reason::UNREACHABLE, unresolved(error)))?;
         let mut destinations = Vec::new();
         for address in of_one_family(found) {
@@ -141,7 +141,8 @@ impl Surroundings {
 
 fn unknown(error: impl Display) -> Finding {
     let message = format!(
-        "the operator connects to nothing, because the API server does not report the cluster's own addresses: {error}"
+        "the operator does not connect to any external address, because the API server does not report the cluster's own \
+         addresses: {error}"
     );
     Finding::new(reason::UNREACHABLE, message)
 }
@@ -167,7 +168,7 @@ async fn service_networks(client: &Client, namespace: &str) -> Result<Vec<Ipv4Ne
     let networks = Api::<ServiceCIDR>::all(client.clone());
     match networks.list(&ListParams::default()).await {
         // The API server has not created the first one yet.
-        Ok(all) if all.items.is_empty() => return Err("it lists no network of Services yet".to_owned()),
+        Ok(all) if all.items.is_empty() => return Err("it does not list a Service network yet".to_owned()),
         Ok(all) => {
             let specs = all.items.into_iter().filter_map(|network| network.spec);
             let networks = specs.flat_map(|spec| spec.cidrs.unwrap_or_default());
@@ -187,7 +188,7 @@ async fn service_networks(client: &Client, namespace: &str) -> Result<Vec<Ipv4Ne
     let services = Api::<Service>::namespaced(client.clone(), namespace);
     let answer = match services.create(&dry_run, &nowhere).await {
         Err(error) => error.to_string(),
-        Ok(_) => "it would create a Service at 0.0.0.0".to_owned(),
+        Ok(_) => "it accepted a dry run of a Service at 0.0.0.0".to_owned(),
     };
     range_in(&answer).map(|network| vec![network]).ok_or(answer)
 }

@@ -30,8 +30,8 @@ use crate::status::Report;
 use crate::status::external::report;
 
 /// The message while external estates are disabled.
-const NOT_ALLOWED: &str = "this operator is not allowed to connect to existing Mesos clusters: ask an administrator to add the network to \
-                           externalNetworks in the operator's Helm chart (--external-networks)";
+const NOT_ALLOWED: &str = "this operator is not allowed to connect to external clusters: ask an administrator to add the \
+    network to externalNetworks in the operator's Helm chart (--external-networks)";
 
 /// Plans the next step for a cloud in front of this estate; `None` while the operator is not allowed to connect to any.
 pub fn plan(

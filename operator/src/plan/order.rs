@@ -47,7 +47,7 @@ pub fn order(world: &World, built: &Resources) -> Order {
         if let (Some((before, _)), Some(component)) = (members, deployment.component)
             && !is_rolling
         {
-            let why = format!("{component}: changes after {before}");
+            let why = format!("{component}: will be updated after {before}");
             let waits = Finding::under_way(component, why);
             order.proxies.insert(name.clone(), waits);
         }

@@ -109,13 +109,14 @@ fn impossible(running: &Versions, desired: &Versions) -> Vec<Finding> {
         refuse(
             Component::Master,
             format!(
-                "spec.masters.image: masters from Mesos {IGNORE_OLD_SLAVES} on ignore slaves older than {FIRST_SLAVES}, and slaves of \
-                 {slaves} run: {first}"
+                "spec.masters.image: masters from Mesos {IGNORE_OLD_SLAVES} on ignore slaves older than {FIRST_SLAVES}, \
+                 and the slaves run {slaves}: {first}"
             ),
         );
         if desired.contains_key(&Component::Slave) {
-            let why =
-                format!("spec.slaves.image: slaves change after the masters, and these cannot yet: {first}");
+            let why = format!(
+                "spec.slaves.image: slaves are upgraded after the masters, which cannot be upgraded yet: {first}"
+            );
             refuse(Component::Slave, why);
         }
     } else if let (true, Some(slaves)) = (
@@ -143,8 +144,8 @@ fn impossible(running: &Versions, desired: &Versions) -> Vec<Finding> {
 fn marathon_obstacle(running: Version, desired: Version) -> Option<String> {
     if running >= FIRST_WITHOUT_RETURN && desired < running {
         return Some(format!(
-            "Marathon {desired} cannot read the data of {running}, which leads: there is no way back but to ZooKeeper's data from before \
-             ({UPGRADING})"
+            "Marathon {desired} cannot read the data of {running}, which leads: the only way back is to restore \
+             ZooKeeper's data from before the upgrade ({UPGRADING})"
         ));
     }
     let oldest = match desired {
@@ -227,7 +228,7 @@ mod tests {
             ("1.5.0", "1.11.24", Some("change to 1.6 first")),
             ("1.6.322", "1.11.24", None),
             ("1.11.24", "1.11.22", None),
-            ("1.11.24", "1.6.322", Some("no way back")),
+            ("1.11.24", "1.6.322", Some("the only way back")),
             ("1.1.1", "0.15.3", None),
             ("", "1.11.24", None),
             ("1.1.1", "", None),

@@ -22,10 +22,11 @@ pub async fn protect(client: &Client) {
         match apply(client).await {
             Ok(()) => return,
             Err(Error::Api(status)) if (400..429).contains(&status.code) => {
-                tracing::warn!(%status, "the definition of MesosCloud is not protected: deleting it would delete every cloud");
+                tracing::warn!(%status, "the CustomResourceDefinition of MesosCloud is not protected: deleting it would \
+                    delete every cloud");
                 return;
             }
-            Err(error) => tracing::warn!(%error, "the API server does not answer"),
+            Err(error) => tracing::warn!(%error, "the API server does not respond"),
         }
         sleep(PAUSE).await;
     }

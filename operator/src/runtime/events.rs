@@ -51,7 +51,7 @@ impl Publisher {
         // A Recorder treats an event with the same reason as a repetition, and keeps the first note, so each event needs a new one.
         let recorder = Recorder::new(self.client.clone(), self.reporter.clone());
         if let Err(error) = recorder.publish(&event, &about.object_ref(&())).await {
-            tracing::warn!(%error, reason, "event could not be published");
+            tracing::warn!(%error, reason, "failed to publish an event");
         }
     }
 
@@ -88,7 +88,7 @@ impl Publisher {
         let events = Api::namespaced(self.client.clone(), &about.namespace().unwrap_or_default());
         match events.create(&PostParams::default(), &event).await {
             Err(kube::Error::Api(status)) if status.code == 409 => {}
-            Err(error) => tracing::warn!(%error, "event could not be published"),
+            Err(error) => tracing::warn!(%error, "failed to publish an event"),
             Ok(_) => {}
         }
     }

@@ -98,7 +98,7 @@ impl Default for Metrics {
                 "Duration of a reconciliation",
                 Histogram::new(exponential_buckets(0.001, 2.0, 15)),
             ),
-            leader_changes: register(all, "leader_changes", "Changes of the leader"),
+            leader_changes: register(all, "leader_changes", "Leader changes"),
             ready: register(all, "cloud_ready", "Whether a cloud is ready (1) or not (0)"),
             state_lost: register(
                 all,
@@ -113,7 +113,7 @@ impl Default for Metrics {
             backup_succeeded: register(
                 all,
                 "backup_last_success_timestamp_seconds",
-                "When a scheduled backup last succeeded; 0 before the first one",
+                "When a scheduled backup last succeeded, in seconds since 1970; 0 before the first one",
             ),
             registry,
         }

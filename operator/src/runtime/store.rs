@@ -54,7 +54,7 @@ impl Stored {
             }
             Err(error) => {
                 let object = ObjectRef::from_obj(written);
-                tracing::warn!(kind = %K::kind(&()), %object, error, "an object is not read");
+                tracing::warn!(kind = %K::kind(&()), %object, error, "skipped an object that cannot be read");
                 (written.outline(), true)
             }
         };

@@ -141,7 +141,7 @@ impl fmt::Display for Action {
             }
             Self::Delete(object) => write!(f, "delete {object}, which is no longer part of the cloud"),
             Self::Replace(object) | Self::Evict(object) => write!(f, "replace {object}"),
-            Self::DeleteDisk(object) => write!(f, "delete {object}, which a former member has left"),
+            Self::DeleteDisk(object) => write!(f, "delete {object}, which a former member has left behind"),
             Self::Annotate(object, name, Some(value)) => write!(f, "annotate {object} with {name}={value}"),
             Self::Annotate(object, name, None) => write!(f, "remove the annotation {name} from {object}"),
             Self::GrowDisk(object, size) => write!(f, "enlarge {object} to {size}"),

@@ -24,7 +24,7 @@ pub fn growing(claim: &PersistentVolumeClaim) -> Option<String> {
             .filter(|message| !message.is_empty())?;
         Some(format!("{}: {message}", condition.type_))
     });
-    let why = explained.unwrap_or_else(|| "its storage reports no reason".to_owned());
+    let why = explained.unwrap_or_else(|| "its storage provider reports no reason".to_owned());
     Some(format!(
         "{} was enlarged to {requested}, but its volume still has {capacity} ({})",
         claim.name_any(),

@@ -200,8 +200,9 @@ fn taken_by(cloud: &MesosCloud, other: &str, ports: PortRange) -> String {
     let namespace = key(&cloud.namespace().unwrap_or_default(), "");
     let other = other.strip_prefix(&namespace).map(|name| format!("cloud {name}"));
     format!(
-        "the slaves of {} already have ports {}-{} of the nodes: leave out slaves.basePort and slaves.taskPorts, so that the operator \
-         chooses free ones (if they are stored, set them to null), or set others, or select other nodes with slaves.nodeSelector",
+        "the slaves of {} already have ports {}-{} of the nodes: leave out slaves.basePort and slaves.taskPorts, so that \
+         the operator chooses free ones (in an existing cloud, set them to null), or set other ports, or select other \
+         nodes with slaves.nodeSelector",
         other.as_deref().unwrap_or("a cloud in another namespace"),
         ports.begin,
         ports.end

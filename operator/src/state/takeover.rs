@@ -145,10 +145,7 @@ pub fn result(live: &Objects, name: &str) -> Option<Report> {
         let output = ended.message.as_deref().unwrap_or_default().trim();
         return Some(serde_json::from_str(output).unwrap_or_else(|_| {
             let output: String = output.chars().take(MAX_OUTPUT_CHARACTERS).collect();
-            let message = format!(
-                "the command has exited with the code {}: {output}",
-                ended.exit_code
-            );
+            let message = format!("the command exited with code {}: {output}", ended.exit_code);
             Report::new(Outcome::Failed, message)
         }));
     }
@@ -164,6 +161,6 @@ pub fn result(live: &Objects, name: &str) -> Option<Report> {
         pod.metadata.deletion_timestamp.is_none() && phase != Some("Failed")
     };
     let why = end.message.as_deref().unwrap_or("its pod is gone");
-    let message = format!("the Job {name} has ended without a result: {why}");
+    let message = format!("the Job {name} finished without a result: {why}");
     (!pod.is_some_and(is_running)).then(|| Report::new(Outcome::Failed, message))
 }

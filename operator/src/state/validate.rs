@@ -218,7 +218,7 @@ impl PodCustomization {
             named.find(|(_, variable)| DERIVED_VARIABLES.contains(&variable.name.as_str()))
         {
             return Err(format!(
-                "{field} must not name {}, which the operator derives from the rest of the spec: remove it",
+                "{field} must not set {}, which the operator derives from the rest of the spec: remove it",
                 variable.name
             ));
         }
@@ -237,7 +237,7 @@ fn read<T: DeserializeOwned + Serialize>(field: &str, value: Option<&Value>) -> 
     let known = serde_json::to_value(&parsed).map_err(refused)?;
     match unknown_field(value, &known) {
         Some(unknown) => Err(format!(
-            "{field}{unknown} is not a field of Kubernetes that this operator knows: correct its name, or remove it"
+            "{field}{unknown} is not a Kubernetes field that this operator knows: correct its name, or remove it"
         )),
         None => Ok(Some(parsed)),
     }
@@ -323,22 +323,22 @@ mod tests {
             (
                 json!({"slaves": {"podOverrides": {"spec": {"hostNetwrok": true}}}}),
                 Component::Slave,
-                "spec.slaves.podOverrides.spec.hostNetwrok is not a field",
+                "spec.slaves.podOverrides.spec.hostNetwrok is not a Kubernetes field",
             ),
             (
                 json!({"marathon": {"podOverrides": {"spec": {"volumes": [{"name": "a"}, {"nmae": "b"}]}}}}),
                 Component::Marathon,
-                "spec.marathon.podOverrides.spec.volumes[1].nmae is not a field",
+                "spec.marathon.podOverrides.spec.volumes[1].nmae is not a Kubernetes field",
             ),
             (
                 json!({"masters": {"env": quorum}}),
                 Component::Master,
-                "spec.masters.env must not name MESOS_QUORUM",
+                "spec.masters.env must not set MESOS_QUORUM",
             ),
             (
                 json!({"masters": {"podOverrides": of_master}}),
                 Component::Master,
-                "spec.masters.podOverrides must not name MESOS_QUORUM",
+                "spec.masters.podOverrides must not set MESOS_QUORUM",
             ),
             (
                 json!({"slaves": {"attributes": {"a:b": "c"}}}),

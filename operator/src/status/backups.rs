@@ -80,7 +80,7 @@ fn result_of(pod: &Pod, now: Timestamp) -> Option<Result<BackupResult, BackupRes
         let message = message.unwrap_or_else(|| {
             let reason = ended.reason.unwrap_or_default();
             format!(
-                "the pod {name} has ended with {reason} (exit code {})",
+                "the pod {name} terminated with {reason} (exit code {})",
                 ended.exit_code
             )
         });

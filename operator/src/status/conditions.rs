@@ -125,7 +125,7 @@ fn component_ready(count: &Count, findings: &[Finding]) -> Draft {
         let held_up = change.filter(|_| ends_tasks || count.updated < desired.unwrap_or_default());
         let message = match held_up {
             None => trouble.message.clone(),
-            Some(what) => format!("{} Until then: {what}", trouble.message),
+            Some(what) => format!("{} Meanwhile: {what}", trouble.message),
         };
         let reason = match trouble.reason {
             // The slaves of the other nodes serve, so they only change after this was reported.

@@ -105,8 +105,8 @@ fn exit_trouble(container: &ContainerStatus, end: &ContainerStateTerminated) -> 
     // A full disk leaves an empty transaction log, with which ZooKeeper 3.4 never starts again (ZOOKEEPER-1621).
     if log.contains("java.io.EOFException") && log.contains("FileTxnLog") {
         let what = format!(
-            "in container {name}, the newest transaction log is truncated, which happens when the disk is full. Enlarge storage.size, or \
-             free some space; then delete the empty log.* in the folder version-2 of the volume."
+            "in container {name}, the newest transaction log is truncated, which happens when the disk is full. Enlarge \
+             storage.size, or free some space; then delete the empty log.* in the directory version-2 of the volume."
         );
         return Finding::new(reason::DISK_FULL, what);
     }
@@ -125,8 +125,9 @@ fn exit_trouble(container: &ContainerStatus, end: &ContainerStateTerminated) -> 
     let (code, restarts) = (end.exit_code, container.restart_count);
     let meaning = marathon_exit::meaning(code).filter(|_| *name == Component::Marathon.container());
     let meaning = meaning.map_or_else(String::new, |meaning| format!(" ({meaning})"));
-    let what =
-        format!("container {name} ended with exit code {code}{meaning} after {restarts} restarts: {error}");
+    let what = format!(
+        "container {name} terminated with exit code {code}{meaning} after {restarts} restarts: {error}"
+    );
     Finding {
         needs_person: restarts >= RESTARTS_OF_A_START,
         ..Finding::new(reason::CRASH_LOOP, what)

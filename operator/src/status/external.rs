@@ -42,7 +42,7 @@ pub fn report(
         (Component::Marathon, &estate.marathons),
     ] {
         if *group == Known::Unknown {
-            let why = "waiting for answers from the existing Mesos cluster".to_owned();
+            let why = "waiting for responses from the external cluster".to_owned();
             report.findings.push(Finding::under_way(component, why));
         }
         let group = group.as_ref().known().unwrap_or(&none);

@@ -55,7 +55,7 @@ fn forbidden(component: Component, namespace: &str, why: &str) -> Finding {
              pod-security.kubernetes.io/enforce=privileged --overwrite {BY_HAND}"
         )
     } else {
-        "Change the rule or the quota that forbids them, or the spec.".to_owned()
+        "Change the spec, or the policy or quota that forbids the pods.".to_owned()
     };
     let message = format!("{component}: no pod can be created: {} {remedy}", sentence(why));
     Finding::new(reason::PODS_FORBIDDEN, message).of(component)

@@ -126,8 +126,8 @@ fn node_trouble(pod: &Pod, ready: &NodeCondition) -> String {
     let since = since.map_or_else(String::new, |since| format!(" since {}", since.0));
     let why = ready.message.as_deref().unwrap_or("no reason given");
     format!(
-        "its node {node} has not been ready{since} ({}). The pod comes back with the node. If that is gone for good, delete it \
-         (kubectl delete node {node}).",
+        "its node {node} has not been ready{since} ({}). The pod comes back with the node. If the node is gone for good, \
+         delete it (kubectl delete node {node}).",
         why.trim_end_matches('.')
     )
 }
@@ -158,8 +158,8 @@ fn way_to_disk(component: Component, pod: &Pod, world: &World) -> String {
     }
     // Without `--wait=false`, kubectl can wait for ever, because the StatefulSet creates another claim of this name at once.
     format!(
-        "{way} Only if the volume itself is lost, with a node that is gone for good, and the other members are ready, give this one a new \
-         volume (kubectl delete pvc {claim} -n {} --wait=false).",
+        "{way} Only if the volume itself is lost, with a node that is gone for good, and the other members are ready, \
+         give this member a new volume (kubectl delete pvc {claim} -n {} --wait=false).",
         pod.namespace().unwrap_or_default()
     )
 }

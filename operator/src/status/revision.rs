@@ -78,7 +78,7 @@ pub fn revision(cloud: &MesosCloud, built: &Resources, updates: Updates<'_>) -> 
             format!("They are updated automatically, but {why}; to update them at once")
         }
         (UpdatePolicy::Automatic, _) => {
-            "They are updated automatically when the cloud is ready, as spec.updates says; to update them at once"
+            "They are updated automatically when the cloud is ready, according to spec.updates; to update them at once"
                 .to_owned()
         }
     };
@@ -90,7 +90,7 @@ pub fn revision(cloud: &MesosCloud, built: &Resources, updates: Updates<'_>) -> 
     });
     let about_slaves = slaves.as_ref().map(|by| {
         format!(
-            "slaves were created by {by}, but the operator is now {image}. To update them, which ends their tasks: {}",
+            "slaves were created by {by}, but the operator is now {image}. To update them, which stops their tasks: {}",
             command(UPDATE_SLAVES_ANNOTATION)
         )
     });

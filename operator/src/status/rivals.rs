@@ -12,9 +12,9 @@ pub fn trouble(elected: &Elected, zk_path: &str) -> Option<Finding> {
     let rival = elected.marathon_rival.as_ref()?;
     let leader_at = |address: &str, node: &str| format!("{address} ({zk_path}/{node})");
     let message = format!(
-        "two Marathons of different versions lead at the same time, and each overwrites what the other one does: {} and {}. Set \
-         marathon.replicas to 1 until all have the same version. One that does not belong to this cloud needs another path in \
-         ZooKeeper.",
+        "two Marathons of different versions lead at the same time, and each overwrites what the other one does: {} and \
+         {}. Set marathon.replicas to 1 until all have the same version. A Marathon that does not belong to this cloud \
+         needs another path in ZooKeeper.",
         leader_at(&leader.address, &leader.node),
         leader_at(&rival.address, &rival.node)
     );

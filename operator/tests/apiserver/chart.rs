@@ -54,7 +54,7 @@ async fn the_chart_takes_over_an_installation_and_leaves_the_definitions() {
         helm(&server, &[&install, force, options].concat())
     };
     for (values, expected) in [
-        ("replicas=1", "say where the operator's image is"),
+        ("replicas=1", "set the operator's image"),
         ("image=operator:1,imagePullSecret=x", "imagePullSecret"),
         (
             "image=operator:1,watchNamespace=nowhere",

@@ -49,7 +49,7 @@ async fn the_sample_is_taken_and_scales_and_what_cannot_change_is_refused() {
         (json!({"drift": "Ignore"}), "spec.drift"),
         (
             json!({"configFrom": [{"prefix": "DB_"}]}),
-            "names a ConfigMap or a Secret",
+            "must name either a ConfigMap or a Secret",
         ),
     ];
     for (spec, explanation) in table {

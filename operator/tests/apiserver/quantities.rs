@@ -53,7 +53,7 @@ async fn a_cloud_accepts_the_quantities_that_kubernetes_can_read() {
         if let Some(refusal) = refusal {
             // Older API servers do not repeat the value.
             let field = format!("spec.{block}.resources.{list}[memory]: Invalid value");
-            let sentence = "must be a quantity of Kubernetes, such as 500m, 2 or 1Gi";
+            let sentence = "must be a Kubernetes quantity, such as 500m, 2 or 1Gi";
             let refusal = refusal.to_string();
             assert!(
                 refusal.contains(&field) && refusal.contains(sentence),

@@ -64,7 +64,7 @@ async fn a_bad_value_is_refused_with_an_explanation() {
         ),
         (
             json!({"marathon": {"resources": {"limits": {"memory": "1GB"}}}}),
-            "must be a quantity of Kubernetes",
+            "must be a Kubernetes quantity",
         ),
         (
             json!({"slaves": {"perNode": 0}}),
@@ -76,7 +76,7 @@ async fn a_bad_value_is_refused_with_an_explanation() {
         ),
         (
             json!({"updates": {"policy": "Automatic", "windows": [{"from": "2:30", "hours": 2}]}}),
-            "updates.windows.from must be a time of the day",
+            "updates.windows.from must be a time of day",
         ),
         (
             json!({"masters": {"zkPath": "/"}}),
@@ -141,7 +141,7 @@ async fn a_bad_value_is_refused_with_an_explanation() {
         ),
         (
             json!({"masters": {"env": [{"name": "MESOS_QUORUM", "value": "1"}]}}),
-            "env must not name",
+            "env must not set",
         ),
         (
             json!({"marathon": {"env": [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}]}}),
@@ -193,7 +193,7 @@ async fn a_bad_value_is_refused_with_an_explanation() {
         ),
         (
             json!({"external": {"zookeeper": ["zk1.example.com"]}}),
-            "each of external.zookeeper must be host:port",
+            "each entry of external.zookeeper must be host:port",
         ),
         (
             json!({"external": {"zookeeper": ["zk1:2181"], "mesosPath": "mesos"}}),

@@ -12,7 +12,7 @@ use clap::Args;
 /// The file of the liveness probe.
 #[derive(Clone, Debug, Default, Args)]
 pub struct Failing {
-    /// File that exists while the neighbour fails.
+    /// File that exists while the guarded process is failing.
     #[arg(long)]
     failing: Option<PathBuf>,
 }
@@ -21,14 +21,16 @@ impl Failing {
     /// Creates or removes the file.
     pub fn report(&self, fails: bool) {
         if let Some(Err(error)) = self.failing.as_ref().map(|file| write(file, fails)) {
-            tracing::warn!(%error, fails, "the kubelet does not learn whether the neighbour fails");
+            tracing::warn!(%error, fails, "failed to update the file that the liveness probe checks");
         }
     }
 
     /// Fails while there is the file.
     pub fn check(&self) -> Result<()> {
         match &self.failing {
-            Some(file) if file.exists() => Err(Error::other("the guard has found that its neighbour fails")),
+            Some(file) if file.exists() => Err(Error::other(
+                "the guard has found that the guarded process is failing",
+            )),
             _ => Ok(()),
         }
     }

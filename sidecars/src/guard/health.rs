@@ -48,11 +48,7 @@ impl Default for Status {
         let mut registry = Registry::with_prefix("mesoscloud_guard");
         let all = &mut registry;
         Self {
-            deaths: register(
-                all,
-                "neighbour_deaths",
-                "Failures of the program beside the guard",
-            ),
+            deaths: register(all, "neighbour_deaths", "Failures of the guarded process"),
             withdrawn: register(
                 all,
                 "withdrawn",
@@ -160,9 +156,9 @@ async fn ready(State((replicas, status)): Master) -> (StatusCode, String) {
         }
         Some(ReplicaStatus::Recovering) => "is catching up",
         Some(ReplicaStatus::Starting | ReplicaStatus::Empty) => {
-            "is empty: it needs a quorum of complete ones to copy"
+            "is empty: it needs a quorum of complete copies to recover from"
         }
-        None => "does not answer",
+        None => "does not respond",
     };
     (
         StatusCode::SERVICE_UNAVAILABLE,

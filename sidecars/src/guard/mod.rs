@@ -55,7 +55,7 @@ use self::replicas::Replicas;
 use self::task_containers::{Slave, TaskContainers};
 use self::withdrawal::Withdrawal;
 
-/// The program beside the guard.
+/// The program that the guard watches.
 #[derive(Debug, Subcommand)]
 pub enum Guard {
     /// A Mesos master.
@@ -66,7 +66,7 @@ pub enum Guard {
     Slave(Slave),
     /// A ZooKeeper member.
     Zookeeper(zookeeper::Member),
-    /// Guards nothing, but fails while a guard has its neighbour restarted: a liveness probe for images without a shell.
+    /// A liveness probe for images without a shell: fails while a guard wants the guarded process to be restarted.
     Verdict(Failing),
 }
 
@@ -76,13 +76,13 @@ pub struct Options {
     /// Members of the ZooKeeper ensemble, `host:port` separated by commas.
     #[arg(long)]
     zookeeper: String,
-    /// Path of the masters' candidates in ZooKeeper, or the folder `leader` of Marathon.
+    /// Path of the masters' candidates in ZooKeeper, or Marathon's `leader` path.
     #[arg(long)]
     path: String,
-    /// Address of this pod, and so of the neighbour.
+    /// Address of this pod, which the guarded process shares.
     #[arg(long, env = "POD_IP")]
     ip: IpAddr,
-    /// The neighbour's host name in the election, if it does not use its address.
+    /// The guarded process's host name in the election, if it does not use its address.
     #[arg(long)]
     host: Option<String>,
     #[command(flatten)]

@@ -32,8 +32,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const COMPARE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What is wrong with a replica that stays behind.
-pub const BEHIND: &str = "lacks what the others have written: if its volume is full or read-only, correct that, and it catches up by \
-                          itself";
+pub const BEHIND: &str = "lacks entries that the others have written: if its volume is full or read-only, fix that, and \
+    it catches up by itself";
 
 /// The announced masters.
 pub struct Replicas {

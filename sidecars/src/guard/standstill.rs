@@ -46,7 +46,7 @@ pub async fn end(replicas: &Replicas, nodes: &ElectionNodes) {
             tracing::warn!(
                 node.name,
                 ?withdrawn,
-                "the leader does not recover although the others are a quorum"
+                "the leader does not finish its recovery, although the other masters form a quorum"
             );
             if matches!(withdrawn, Ok(true)) {
                 patience.renew();

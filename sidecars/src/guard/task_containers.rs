@@ -22,7 +22,7 @@ const LONGEST_DELAY: Duration = Duration::from_secs(engine::GRACE + 5);
 pub struct Slave {
     #[command(flatten)]
     pub address: SlaveAddress,
-    /// The slave's work folder.
+    /// The slave's work directory.
     #[arg(long, env = "MESOS_WORK_DIR")]
     work_dir: PathBuf,
     /// Docker's socket.
@@ -47,13 +47,13 @@ impl TaskContainers {
     /// Records the existing containers after the slave has died. Containers with other ids belong to its successor.
     pub fn slave_died(&self) {
         if is_locked_by_other(&self.slave.work_dir, self.slave.address.socket()) {
-            tracing::error!("the work folder belongs to another slave, whose containers are not touched");
+            tracing::error!("the work directory belongs to another slave, whose containers are left alone");
             return;
         }
         match ContainerIds::read(&self.slave.work_dir) {
             Ok(ids) => drop(self.left.send_replace(ids)),
             Err(error) => {
-                tracing::error!(%error, "the dead slave's containers stay, because its work folder cannot be read");
+                tracing::error!(%error, "cannot remove the dead slave's containers, because its work directory cannot be read");
             }
         }
     }

@@ -110,7 +110,10 @@ impl Withdrawal {
         let delete = async |(node, died): (Node, Instant)| {
             match self.nodes.delete(&node).await {
                 Ok(true) if is_announcement(&node) => {
-                    tracing::info!(node.name, "deleted the announcement of its replica");
+                    tracing::info!(
+                        node.name,
+                        "deleted the ZooKeeper node that announced the master's replica"
+                    );
                 }
                 Ok(true) => {
                     let after = died.elapsed();
@@ -165,7 +168,7 @@ impl Withdrawal {
             *since = None;
         } else if since.is_none() {
             *since = Some(Instant::now());
-            tracing::warn!(%votes, "too few replicas vote: the candidacy stays until the neighbour's replica is back");
+            tracing::warn!(%votes, "too few replicas are voting: keeping the candidacy until the guarded master's replica is back");
         }
         votes.suffice()
     }

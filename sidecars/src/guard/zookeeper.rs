@@ -91,9 +91,9 @@ async fn metrics(member: &str, errors: &Path) -> String {
 async fn check(member: &str, errors: &Path, must_be_ready: bool) -> (StatusCode, &'static str) {
     let problem = match ask_member(member, "srvr").await {
         _ if has_lost_a_thread(errors) => "it cannot write any more\n",
-        None => "it does not answer\n",
+        None => "it does not respond\n",
         Some(answer) if must_be_ready && four_letter::mode(&answer).is_none() => {
-            "it takes no part in a quorum\n"
+            "it is not part of a quorum\n"
         }
         Some(_) => return (StatusCode::OK, "it is ready\n"),
     };

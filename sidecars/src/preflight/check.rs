@@ -20,10 +20,10 @@ pub const TERMINATION_LOG: &str = "/dev/termination-log";
 /// Options of `preflight check`.
 #[derive(Debug, Args)]
 pub struct Check {
-    /// Folder shared with the slave.
+    /// Directory shared with the slave.
     #[arg(long, env = "MESOSCLOUD_RUN_DIR")]
     run_dir: PathBuf,
-    /// The slave's work folder.
+    /// The slave's work directory.
     #[arg(long, env = "MESOS_WORK_DIR")]
     work_dir: PathBuf,
     /// The slave's containerizers.

@@ -42,15 +42,15 @@ use self::engine::Engine;
 /// Subcommands of `preflight`.
 #[derive(Debug, Subcommand)]
 pub enum Preflight {
-    /// Copies this program into a folder, so that it can run in the slave's own image.
+    /// Copies this program into a directory, so that it can run in the slave's own image.
     Install {
-        /// The folder.
+        /// The target directory.
         #[arg(long)]
         to: PathBuf,
     },
-    /// Copies the Docker client of this container's image into a folder, so that it can run in the slave's own image.
+    /// Copies the Docker client of this container's image into a directory, so that it can run in the slave's own image.
     DockerClient {
-        /// The folder.
+        /// The target directory.
         #[arg(long)]
         to: PathBuf,
     },
@@ -60,7 +60,7 @@ pub enum Preflight {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
-    /// Succeeds if a Docker engine answers.
+    /// Succeeds if a Docker engine responds.
     Engine {
         /// Its socket.
         #[arg(long)]
@@ -70,16 +70,16 @@ pub enum Preflight {
     Check(Check),
     /// Creates the configuration of the Docker client from the pull secrets in the slave's pod.
     Credentials {
-        /// The folder.
+        /// The target directory.
         #[arg(long)]
         to: PathBuf,
     },
     /// Starts the slave, on nodes with cgroup v1 or v2.
     Start {
-        /// Folder shared with preflight.
+        /// Directory shared with preflight.
         #[arg(long, env = "MESOSCLOUD_RUN_DIR")]
         run_dir: PathBuf,
-        /// The slave's work folder.
+        /// The slave's work directory.
         #[arg(long, env = "MESOS_WORK_DIR")]
         work_dir: PathBuf,
         /// The slave's address.
@@ -94,7 +94,7 @@ pub enum Preflight {
         /// The slave's address.
         #[command(flatten)]
         address: SlaveAddress,
-        /// The slave's work folder.
+        /// The slave's work directory.
         #[arg(long, env = "MESOS_WORK_DIR")]
         work_dir: Option<PathBuf>,
     },

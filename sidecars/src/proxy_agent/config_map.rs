@@ -63,9 +63,11 @@ pub async fn follow(client: Client, namespace: &str, name: &str, desired: watch:
             Ok(Some(read)) => drop(desired.send_replace(Some(read))),
             Ok(None) => tracing::warn!(
                 name,
-                "the ConfigMap holds no proxy configuration, keeping the last"
+                "the ConfigMap holds no proxy configuration, keeping the previous one"
             ),
-            Err(error) => tracing::warn!(name, %error, "the ConfigMap cannot be watched, keeping the last"),
+            Err(error) => {
+                tracing::warn!(name, %error, "failed to watch the ConfigMap, keeping the previous configuration")
+            }
         }
     }
 }

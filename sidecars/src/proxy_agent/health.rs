@@ -134,18 +134,22 @@ impl Default for Status {
             applied: register_seconds(
                 all,
                 "applied",
-                "Time until HAProxy had a change: from the report of a new leader until that one was ready \
-                and up, and until the previous one was down (Election), from the end of a server's \
-                connection, from new settings until they were served",
+                "Time until a change took effect in HAProxy, by cause: until a new leader was ready and up (Leader), \
+                 until the previous one was down (Election), after a server's connection closed (Death), or until new \
+                 settings were served (Settings)",
                 Family::new_with_constructor(|| Histogram::new(exponential_buckets(0.001, 2.0, 14))),
             ),
             elected: register(
                 all,
                 "election_known",
-                "1 while ZooKeeper reports who leads, 0 while only the operator does",
+                "1 while the proxy learns the leader from ZooKeeper, 0 while it learns it only from the operator",
             ),
-            held: register(all, "held", "Requests that wait for a leader now"),
-            holds: register(all, "holds", "Requests for which there was no leader, by outcome"),
+            held: register(all, "held", "Requests that are currently waiting for a leader"),
+            holds: register(
+                all,
+                "holds",
+                "Requests that arrived while there was no leader, by outcome",
+            ),
             app_tasks: register(
                 all,
                 "app_tasks",
@@ -297,7 +301,7 @@ impl Status {
     pub fn ready(&self) -> (bool, String) {
         let haproxy = lock(&self.haproxy);
         let text = match (haproxy.answers, haproxy.checked, &haproxy.refused) {
-            (false, ..) => "HAProxy does not answer\n".to_owned(),
+            (false, ..) => "HAProxy does not respond\n".to_owned(),
             (_, false, _) => "HAProxy has not checked all of its servers yet\n".to_owned(),
             (.., None) => format!("running with configuration {}\n", haproxy.settings),
             // It is still ready: there is no better proxy to ask.

@@ -43,11 +43,11 @@ pub async fn keep_listeners(dir: &Path) {
     let mut files = getrlimit(Resource::Nofile);
     files.current = files.maximum;
     if let Err(error) = setrlimit(Resource::Nofile, files) {
-        tracing::warn!(%error, "the limit on open files cannot be raised");
+        tracing::warn!(%error, "failed to raise the limit on open files");
     }
     loop {
         if let Err(error) = hold_and_hand_over(dir).await {
-            tracing::warn!(%error, "HAProxy's listening sockets are not kept");
+            tracing::warn!(%error, "failed to keep HAProxy's listening sockets open");
         }
         sleep(PACE).await;
     }
@@ -67,7 +67,7 @@ async fn hold_and_hand_over(dir: &Path) -> io::Result<()> {
         tokio::select! {
             start = starts.accept() => {
                 if !matches!(timeout(ANSWER, hand_over(start?.0, &kept)).await, Ok(Ok(()))) {
-                    tracing::warn!("HAProxy does not take its sockets back, and creates new ones");
+                    tracing::warn!("failed to hand the listening sockets back to HAProxy, which creates new ones");
                     // Clients that connect to the old ones would never be answered.
                     kept.clear();
                 }

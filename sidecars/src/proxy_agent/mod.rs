@@ -60,7 +60,7 @@ pub struct ProxyAgent {
     /// Name of the ConfigMap with this proxy's configuration.
     #[arg(long)]
     config_map: String,
-    /// Folder shared with HAProxy.
+    /// Directory shared with HAProxy.
     #[arg(long, default_value = RUN_DIR)]
     run_dir: PathBuf,
     #[command(flatten)]
@@ -84,7 +84,7 @@ pub async fn run(options: ProxyAgent) -> Result<(), Box<dyn Error>> {
     }
     let config = Config::infer().await.map_err(kube::Error::InferConfig);
     let client = config.and_then(|config| Client::try_from(limit_silence(config)));
-    let client = client.map_err(|error| format!("failed to make a client for the API server: {error}"))?;
+    let client = client.map_err(|error| format!("failed to create a client for the API server: {error}"))?;
     let status = Arc::new(Status::default());
     let (sender, written) = watch::channel(None);
     let (complete, desired) = watch::channel(None);

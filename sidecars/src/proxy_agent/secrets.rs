@@ -26,13 +26,13 @@ const CONTENT: &str = "..data";
 /// Where Secrets are mounted.
 #[derive(Clone, Debug, Default, Args)]
 pub struct Secrets {
-    /// Folder with a file for each user, which holds his password.
+    /// Directory with a file for each user, which contains that user's password.
     #[arg(long)]
     pub users: Option<PathBuf>,
-    /// Folder with a certificate and its key, as a Secret of type kubernetes.io/tls has them.
+    /// Directory with a certificate and its key, as in a Secret of type kubernetes.io/tls.
     #[arg(long)]
     pub certificate: Option<PathBuf>,
-    /// Folder with the passwords and certificates for an external estate: files `zookeeper`, `marathon` and `ca.crt`.
+    /// Directory with the credentials and certificates for an external cluster: files `zookeeper`, `marathon` and `ca.crt`.
     #[arg(long)]
     pub estate: Option<PathBuf>,
 }
@@ -154,7 +154,7 @@ fn userlist(dir: &Path) -> Result<String, String> {
         let password = password.trim_end_matches(['\r', '\n']);
         if password.is_empty() || password.contains(['\r', '\n', '\0']) {
             return Err(format!(
-                "the Secret of spec.{FIELD}: the password of {name} must be a single line that is not empty"
+                "the Secret of spec.{FIELD}: the password of {name} must be a single, non-empty line"
             ));
         }
         let quoted = password.replace('\'', r"'\''");

@@ -28,9 +28,9 @@ const REJECTED_CHECKS: [u32; 3] = [8, 13, 17];
 /// Why a command failed.
 #[derive(Debug, Error)]
 pub enum Error {
-    #[error("HAProxy's {socket} does not answer: {source}")]
+    #[error("HAProxy's {socket} does not respond: {source}")]
     Unreachable { socket: &'static str, source: io::Error },
-    #[error("HAProxy answers {command:?} with {answer:?}")]
+    #[error("HAProxy responded to {command:?} with {answer:?}")]
     Answer { command: String, answer: String },
 }
 

@@ -44,7 +44,7 @@ pub async fn run(health: SocketAddr) -> io::Result<()> {
         tokio::select! {
             ended = child.wait() => failure(ended?)?,
             () = hangs(health) => {
-                tracing::error!("proxy-agent does not answer, and is restarted");
+                tracing::error!("proxy-agent does not respond, restarting it");
                 child.kill().await?;
             }
             requested = &mut stop => {
@@ -62,7 +62,7 @@ fn failure(ended: ExitStatus) -> io::Result<()> {
     if ended.code() == Some(FAILURE) {
         return Err(io::Error::other("proxy-agent failed"));
     }
-    tracing::error!(%ended, "proxy-agent has ended, and is restarted");
+    tracing::error!(%ended, "proxy-agent has exited, restarting it");
     Ok(())
 }
 

@@ -52,7 +52,7 @@ fn without_a_quorum_the_candidacy_is_withdrawn_when_the_master_is_back() -> Resu
         println!("{old} -> {}", new?);
         // The candidacy did not end with the session.
         let log = cloud.log(&old, "guard").await?;
-        let (_, later) = log.split_once("too few replicas vote").context(&log)?;
+        let (_, later) = log.split_once("too few replicas are voting").context(&log)?;
         assert_contains_all(later, &["its candidacy is withdrawn"]);
         Ok(())
     })

@@ -147,7 +147,7 @@ impl<'a> Services<'a> {
         if !wanted.ports.is_empty() && !self.write_named(&name, None, owner, &wanted, live).await? {
             tracing::warn!(
                 service = name,
-                "the Service for the service ports belongs to somebody else"
+                "the Service for the apps' service ports already exists and does not belong to this cloud"
             );
         }
         Ok(())

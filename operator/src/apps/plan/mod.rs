@@ -282,7 +282,7 @@ fn decide(app: &MarathonApp, config: &Result<Config, Unavailable>, observed: &Ob
         _ if !running.is_deploying() => apply(false),
         _ if may_force(id, observed) => apply(true),
         _ => {
-            let message = "somebody else is changing the app in Marathon; if this does not end, stop the deployment there";
+            let message = "somebody else is changing the app in Marathon; if that deployment does not finish, cancel it in Marathon";
             Decision::Keep(Outcome::Waiting(reason::DEPLOYING, message.to_owned()))
         }
     }

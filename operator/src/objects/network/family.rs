@@ -19,8 +19,8 @@ pub fn refuse_ipv6(world: &World) -> Option<Finding> {
     Some(Finding::new(
         reason::IPV6_UNSUPPORTED,
         format!(
-            "this cluster gives its pods and Services IPv6 addresses first (Service {name} has {address}), and Mesos needs \
-             IPv4: use a cluster with IPv4, or one with both families that has IPv4 first"
+            "this cluster gives its pods and Services IPv6 addresses first (Service {name} has {address}), and Mesos \
+             needs IPv4: use an IPv4 cluster, or a dual-stack cluster whose primary family is IPv4"
         ),
     ))
 }

@@ -98,8 +98,9 @@ fn lost(cloud: &MesosCloud, former: &str) -> Finding {
         None => format!("`kubectl mesos teardown {of_cloud} {former}`"),
     };
     let message = format!(
-        "Marathon has lost its state, while the tasks of its former framework {former} still run. It is sent no app, which would run \
-         twice. Restore a backup with `kubectl mesos restore {of_cloud} {archive}`, or end those tasks with {teardown}"
+        "Marathon has lost its state, while the tasks of its former framework {former} still run. The operator sends it \
+         no apps, because they would run twice. Restore a backup with `kubectl mesos restore {of_cloud} {archive}`, or \
+         stop those tasks with {teardown}"
     );
     Finding::new(reason::STATE_LOST, message)
 }

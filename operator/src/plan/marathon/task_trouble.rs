@@ -11,13 +11,16 @@ pub fn task_trouble(message: &str, app_user: Option<&str>) -> Option<String> {
         let user = user.split('\'').next().unwrap_or_default();
         return (app_user != Some(user)).then(|| {
             format!(
-                "the slaves' image has no user \"{user}\": set marathon.taskUser to one that it has, such as root"
+                "the slaves' image has no user \"{user}\": set marathon.taskUser to a user that exists there, such as root"
             )
         });
     }
     let executor = ["mesos-docker-executor", "mesos-executor"];
     if executor.iter().any(|name| message.contains(name)) && message.contains("No such file or directory") {
-        return Some("the slaves' image lacks Mesos' executors: use one with all of Mesos".to_owned());
+        return Some(
+            "the slaves' image lacks Mesos' executors: use an image with a complete installation of Mesos"
+                .to_owned(),
+        );
     }
     if message.to_lowercase().contains("no space left on device") {
         return Some("Docker's disk is full: free some space, or enlarge it".to_owned());

@@ -55,7 +55,7 @@ fn refusal(app: &WaitingApp, now: Timestamp) -> Option<Finding> {
     let what = task_trouble(&app.message, app.user.as_deref())?;
     Some(refused(format!(
         "tasks of {id} cannot run on {}: {what}. Marathon tries again automatically, or at once after DELETE \
-         /v2/queue{id}/delay. The last one ended with: {}",
+         /v2/queue{id}/delay. The last task failed with: {}",
         app.host.as_deref().unwrap_or("the slaves"),
         app.message,
         id = app.id,

@@ -41,8 +41,9 @@ pub fn explain_loss(cloud: &ValidatedCloud, world: &World) -> Result<Option<Find
     };
     let explain = || {
         let message = format!(
-            "{} of {members} copies of the masters' log are empty, and {needed} must be complete: nothing can be written, although a \
-             master may lead. Their volumes were lost. To begin a new log, delete the PVCs and pods of all masters (kubectl delete pvc,pod -n {} -l \
+            "{} of {members} copies of the masters' log are empty, and {needed} must be complete: nothing can be \
+             written, although a master may lead. Their volumes were lost. To start a new log, delete the PVCs and pods \
+             of all masters (kubectl delete pvc,pod -n {} -l \
              app.kubernetes.io/instance={},app.kubernetes.io/component=master --wait=false); slaves and frameworks \
              register again, and tasks keep running.",
             votes.iter().filter(|votes| **votes == Some(false)).count(),

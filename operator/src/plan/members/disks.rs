@@ -48,11 +48,11 @@ pub fn enlarge(cloud: &mut ValidatedCloud, world: &World) -> Result<Vec<Action>,
                     continue;
                 }
                 Some(false) => (
-                    format!("its storage class {class} does not allow that"),
+                    format!("its storage class {class} does not allow expansion"),
                     "set allowVolumeExpansion: true in the class",
                 ),
                 None if class.is_empty() => (
-                    "it has no storage class, which would have to enlarge it".to_owned(),
+                    "it has no storage class that could expand it".to_owned(),
                     "enlarge the volume and the PVC yourself",
                 ),
                 None => (
@@ -83,7 +83,7 @@ pub fn find_small(cloud: &ValidatedCloud, world: &World) -> Vec<Finding> {
         let (claim, what) = claims.find_map(|claim| Some((claim, growing(claim)?)))?;
         let refusal = lasting(claim, world, |type_| type_.ends_with("ResizeError")).map(|_| {
             let message =
-                format!("{component}: {what}. Set storage.size back, or correct what the storage reports.");
+                format!("{component}: {what}. Set storage.size back, or fix the problem that the storage provider reports.");
             Finding::new(reason::VOLUME_EXPANSION_UNSUPPORTED, message)
         });
         Some(
@@ -163,7 +163,7 @@ mod tests {
             .collect();
         assert_eq!(refused.len(), 3, "{refused:?}");
         for (refusal, words) in refused.iter().zip([
-            "storage class fixed does not allow that",
+            "storage class fixed does not allow expansion",
             "storage class gone does not exist",
             "it has no storage class",
         ]) {

@@ -55,7 +55,7 @@ fn why_closed(node: &Node, pod: &PodSpec) -> Option<String> {
     };
     if is_cordoned && !tolerations().any(|toleration| tolerates(toleration, &cordon)) {
         let name = node.name_any();
-        return Some(format!("which accepts no pods: kubectl uncordon {name}"));
+        return Some(format!("which is cordoned: kubectl uncordon {name}"));
     }
     let mut taints = spec.iter().flat_map(|spec| spec.taints.iter().flatten());
     let taint = taints.find(|taint| {

@@ -61,7 +61,7 @@ pub fn resize(cloud: &mut ValidatedCloud, world: &World, leading: &Leading) -> R
         } else if size == Size::settled(target) {
             SizeStep::Done
         } else {
-            SizeStep::Wait("ZooKeeper comes first".to_owned())
+            SizeStep::Wait("waiting for ZooKeeper, which changes first".to_owned())
         };
         if live.is_some() {
             let disks = disks(&world.objects, component);
@@ -85,15 +85,15 @@ pub fn resize(cloud: &mut ValidatedCloud, world: &World, leading: &Leading) -> R
         let what = match step {
             SizeStep::Done => continue,
             SizeStep::Resize(to) if to.members != size.members => {
-                format!("{} members become {}", size.members, to.members)
+                format!("going from {} to {} members", size.members, to.members)
             }
-            SizeStep::Resize(to) => format!("members are configured for {}", to.sized_for),
+            SizeStep::Resize(to) => format!("configuring the members for a size of {}", to.sized_for),
             SizeStep::DeleteDisk(n) => {
                 let mut disks = disks(&world.objects, component);
                 let disk = disks.find(|(of, disk)| *of == n && disk.metadata.deletion_timestamp.is_none());
                 let delete = disk.map(|(_, disk)| Action::DeleteDisk(Reference::to(disk)));
                 resizing.disks.extend(delete);
-                format!("the volume of an earlier member {n} is deleted")
+                format!("deleting the volume of the former member {n}")
             }
             SizeStep::HandOver(name) => {
                 let pods: Vec<_> = world.objects.pods_of(component).collect();
@@ -103,7 +103,7 @@ pub fn resize(cloud: &mut ValidatedCloud, world: &World, leading: &Leading) -> R
             }
             SizeStep::Wait(why) => why,
         };
-        let what = format!("on the way to {target} members: {what}");
+        let what = format!("scaling to {target} members: {what}");
         cloud.findings.push(Finding::under_way(component, what));
         is_under_way = true;
     }
@@ -159,10 +159,10 @@ fn from_or_to_one(cloud: &ValidatedCloud, component: Component, size: Size, desi
         members => format!("{members} members"),
     };
     let message = format!(
-        "{component}: an earlier cloud of this name left the volumes of its {members}, but replicas is {desired}: their data cannot be \
-         carried over. To keep the data, delete the MesosCloud, which keeps these volumes, and create it with \
-         replicas: {}. To start without it, delete the MesosCloud, then the PVCs (kubectl delete pvc -n {} {}), and \
-         create it again.",
+        "{component}: an earlier cloud with this name left the volumes of its {members}, but replicas is {desired}: \
+         their data cannot be carried over. To keep the data, delete the MesosCloud, which keeps these volumes, and \
+         create it with replicas: {}. To start without it, delete the MesosCloud, then the PVCs (kubectl delete pvc -n \
+         {} {}), and create it again.",
         size.members | 1,
         id.namespace,
         disks.join(" "),

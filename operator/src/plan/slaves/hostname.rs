@@ -19,8 +19,8 @@ pub fn refuse_shared(cloud: &ValidatedCloud, world: &World) -> Option<Finding> {
         Engine::Pod => nodes.sum(),
     };
     let message = format!(
-        "slaves.hostname: slaves at {addresses} addresses all use the name {hostname}, so most tasks have a wrong address: leave it out, \
-         so that each slave detects its own, or select one node with slaves.nodeSelector"
+        "slaves.hostname: slaves at {addresses} addresses all use the name {hostname}, so most tasks have a wrong \
+         address: remove the field, so that each slave detects its own, or select one node with slaves.nodeSelector"
     );
     (addresses > 1).then(|| Finding::new(reason::INVALID_SPEC, message).of(COMPONENT))
 }

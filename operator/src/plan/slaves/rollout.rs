@@ -267,7 +267,7 @@ mod tests {
 
     #[test]
     fn a_slave_is_removed_after_the_status_has_announced_it() {
-        let announced = format!("no such image. Until then: slave: blue-slave-1 are removed, {ANNOUNCEMENT}");
+        let announced = format!("no such image. Meanwhile: slave: blue-slave-1 are removed, {ANNOUNCEMENT}");
         for (status, reason, message, is_held) in [
             ("True", reason::COMPONENT_READY, "", true),
             ("True", reason::TASKS_END, "", false),

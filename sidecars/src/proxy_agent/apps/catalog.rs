@@ -108,7 +108,7 @@ impl Catalog {
                     None => match marathon.ports_of(&app.id, &version).await {
                         Ok(fields) => ports(fields.as_ref().unwrap_or(&app.fields)),
                         Err(error) => {
-                            tracing::warn!(app = app.id, version, %error, "an earlier definition cannot be read");
+                            tracing::warn!(app = app.id, version, %error, "failed to read an earlier version of an app");
                             continue;
                         }
                     },

@@ -87,7 +87,7 @@ async fn follow_leaders(
             };
             tokio::select! {
                 Err(error) = follow(&marathon, settings, catalog, found, status) => {
-                    tracing::warn!(server, %error, "the connection to Marathon has ended, so the apps keep their servers");
+                    tracing::warn!(server, %error, "lost the connection to Marathon, so the apps keep their servers");
                     status.follows_marathon(false);
                     sleep(POLL).await;
                 }
@@ -112,7 +112,7 @@ async fn wait_until_leads<'a>(desired: &Desired, server: &'a Server) -> (&'a str
     let access = match probe::access(desired, &server.name, &server.address) {
         Ok(access) => access,
         Err(error) => {
-            tracing::warn!(server = server.name, %error, "a Marathon cannot be asked");
+            tracing::warn!(server = server.name, %error, "request to a Marathon failed");
             return pending().await;
         }
     };

@@ -56,7 +56,7 @@ impl Marathon {
             Ok(app) => Some(Ok(app)),
             Err(error) => {
                 let Identified { id } = Identified::deserialize(app).ok()?;
-                tracing::warn!(app = id, %error, "an app cannot be read, and keeps its servers");
+                tracing::warn!(app = id, %error, "failed to read an app, so it keeps its servers");
                 Some(Err(id))
             }
         };

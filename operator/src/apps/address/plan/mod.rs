@@ -78,7 +78,7 @@ fn is_tcp(port: &ServicePort) -> bool {
 }
 
 fn no_ports() -> Address {
-    let message = "the app has no TCP port for a Service to lead to: give it one, or remove spec.service";
+    let message = "the app has no TCP port for a Service to route to: give it one, or remove spec.service";
     not_ready(None, reason::NO_PORTS, message)
 }
 
@@ -97,14 +97,15 @@ impl Situation<'_> {
     pub fn taken(&self) -> Address {
         let name = name_of(self.app);
         let message = format!(
-            "the Service {name} belongs to somebody else: delete it, rename the MarathonApp, or remove spec.service"
+            "the Service {name} already exists and does not belong to this MarathonApp: delete it, rename the \
+             MarathonApp, or remove spec.service"
         );
         not_ready(None, reason::SERVICE_TAKEN, message)
     }
 
     /// The API server does not accept the Service.
     pub fn refused(&self, why: &str) -> Address {
-        let message = format!("the API server refuses the Service {}: {why}", name_of(self.app));
+        let message = format!("the API server rejects the Service {}: {why}", name_of(self.app));
         not_ready(None, reason::SERVICE_REFUSED, message)
     }
 
@@ -127,12 +128,12 @@ impl Situation<'_> {
                         not_ready(address, reason::SWITCHING, draining(target)),
                     );
                 }
-                Err(why) => obstacle = Some(format!("the Service passes to its new target when {why}")),
+                Err(why) => obstacle = Some(format!("the Service switches to its new target when {why}")),
             }
         }
         let (service, mut condition) = match &live {
             Some(_) if present == ServiceTarget::Deployment => {
-                let message = format!("the Service leads to the Deployment {name}");
+                let message = format!("the Service routes to the Deployment {name}");
                 let condition = draft(ADDRESS_READY, true, reason::HANDED_OVER, message);
                 (
                     None,
@@ -144,8 +145,9 @@ impl Situation<'_> {
             }
             Some(live) if live.selector != proxy_selector(self.cloud) => {
                 let message = format!(
-                    "somebody has given the Service {name} another selector, so it no longer goes with this object: set \
-                     spec.service.target to Deployment to accept that. Marathon then takes it back"
+                    "the selector of the Service {name} was changed, so the Service is no longer deleted with this \
+                     MarathonApp: set spec.service.target to Deployment to accept the change. To route to the app's \
+                     tasks again, set it back to Marathon afterwards"
                 );
                 let released = Wanted {
                     is_owned: false,
@@ -224,7 +226,7 @@ impl Situation<'_> {
             return Err(format!("the apps proxy serves the app's port {}", missing.index));
         }
         if routes.tasks < needed {
-            return Err(format!("{needed} tasks are ready, and {} are", routes.tasks));
+            return Err(format!("{needed} tasks are ready (currently {})", routes.tasks));
         }
         Ok(self.to_proxy(ports))
     }
@@ -232,7 +234,7 @@ impl Situation<'_> {
     /// The Service that leads to the Deployment, if that can take all requests; otherwise what has to happen first.
     fn to_deployment(&self, ports: &[ServicePort]) -> Result<Wanted, String> {
         let name = name_of(self.app);
-        let missing = || format!("the Deployment {name} exists: kubectl mesos convert prints it");
+        let missing = || format!("the Deployment {name} exists: kubectl mesos convert generates it");
         let deployment = self.deployment.ok_or_else(missing)?;
         let (spec, status) = (
             deployment.spec.as_ref().ok_or_else(missing)?,
@@ -244,7 +246,7 @@ impl Situation<'_> {
         );
         if available < needed || status.observed_generation != deployment.metadata.generation {
             return Err(format!(
-                "{needed} pods of the Deployment {name} are available, and {available} are"
+                "{needed} pods of the Deployment {name} are available (currently {available})"
             ));
         }
         let selector: Selector = spec.selector.match_labels.clone().unwrap_or_default();
@@ -356,7 +358,9 @@ impl Situation<'_> {
 }
 
 fn draining(target: ServiceTarget) -> String {
-    format!("the Service has passed to the target {target:?}, and connections to the former one are ending")
+    format!(
+        "the Service has switched to the target {target:?}, and connections to the previous target are draining"
+    )
 }
 
 #[cfg(test)]

@@ -113,9 +113,11 @@ fn finding(cloud: &ValidatedCloud, record: &Record) -> Finding {
         ),
         (None, Step::Prepare) => (
             reason::TAKEOVER_BLOCKED,
-            format!("It is tried again; `kubectl mesos check -n {namespace} -c {name}` lists all obstacles"),
+            format!(
+                "The operator keeps retrying; `kubectl mesos check -n {namespace} -c {name}` lists all obstacles"
+            ),
         ),
-        (None, _) => (reason::TAKEOVER_BLOCKED, "It is tried again".to_owned()),
+        (None, _) => (reason::TAKEOVER_BLOCKED, "The operator keeps retrying".to_owned()),
     };
     Finding::new(reason, format!("{message}. {remedy}")).of(Component::Marathon)
 }
