@@ -1,4 +1,4 @@
-# `make help` tells what there is.
+# `make help` lists the targets.
 #
 # Recipes run in a container that has all tools, but on a Debian machine with Rust and Go, which has them or can install them.
 TOOLS := $(shell grep -qx ID=debian /etc/os-release && command -v cargo >/dev/null && command -v go)
@@ -30,10 +30,10 @@ up: ## Create the kind cluster, the operator and a sample cloud, if missing
 	echo "Marathon   http://127.0.0.1:8080"
 	echo "ZooKeeper  127.0.0.1:2181"
 	[[ $$(kubectl config current-context) == kind-mesoscloud ]] ||
-		echo "kubectl    kubectl config use-context kind-mesoscloud   (your current context is left as it was)"
+		echo "kubectl    kubectl config use-context kind-mesoscloud   (your current context is unchanged)"
 	echo "all of it took $$SECONDS s; what to type next:"
 	[[ -n "$(IS_ON_PATH)" || /usr/local/bin/kubectl-mesos -ef $(CACHE)/bin/kubectl-mesos ]] ||
-		echo "  export PATH=\$$PATH:$(CACHE)/bin   # has kubectl mesos"
+		echo "  export PATH=\$$PATH:$(CACHE)/bin   # for kubectl mesos"
 	echo "  kubectl mesos status --context kind-mesoscloud -n mesoscloud"
 	echo "  kubectl mesos ui --context kind-mesoscloud -n mesoscloud"
 	echo "  kubectl apply --context kind-mesoscloud -f manifests/app.yaml"
@@ -46,16 +46,16 @@ cloud: ## Create the sample cloud on the existing cluster
 down: ## Delete the cluster, and stop everything that `make up` started
 	@$(TESTBED)/down
 
-quick: ## Check format, Clippy, unit tests and the repository; needs only Rust
+quick: ## Run rustfmt, Clippy, the unit tests and the repository checks; needs only Rust
 	@$(TESTBED)/quick
 
 check: ## Run every part of `make test` that needs no cluster
 	@$(TESTBED)/test lint unit simulation integration apiserver oldest-apiserver marathon
 
-test: ## Run all lints and tests, as CI does; PART=… chooses some (CONTRIBUTING.md)
+test: ## Run all lints and tests, as CI does; PART=… selects parts (see CONTRIBUTING.md)
 	@$(TESTBED)/test $(PART)
 
-soak: ## Run the slow tests, which takes hours and empties the testbed's Docker; PART=… chooses some
+soak: ## Run the slow tests, which takes hours and empties the testbed's Docker; PART=… selects parts
 	@$(TESTBED)/soak $(PART)
 
 # Like `up`, but with release builds.
@@ -69,16 +69,16 @@ bench-apps: up ## Measure the proxy for apps: failed requests, speed and memory;
 bench-failover: release ## Measure how long requests wait when a leader dies; takes 45 minutes
 	@cargo run --release --bin bench-failover
 
-bench-scale: ## Measure what a thousand clouds cost the operator; needs no cluster
+bench-scale: ## Measure the operator's resource use with a thousand clouds; needs no cluster
 	@$(TESTBED)/scale
 
-chaos: up ## Inject random faults for ten minutes; CHAOS_SECONDS and CHAOS_SEED change that
+chaos: up ## Inject random faults for ten minutes; CHAOS_SECONDS and CHAOS_SEED set the duration and the seed
 	CHAOS_SECONDS=$${CHAOS_SECONDS:-600} cargo test --workspace --test e2e -- chaos:: --nocapture
 
 dist: ## Build a release in dist/: make dist IMAGE=registry.example/mesoscloud-operator:0.1.0 VERSION=0.1.0
 	@packaging/dist "$(IMAGE)" "$(VERSION)" "$(HOMEPAGE)"
 
-docs: ## Regenerate what is generated from the types and from the chart
+docs: ## Regenerate the CRDs, docs/spec.md and the operator's manifests
 	UPDATE_GENERATED=1 cargo test --workspace --test generated
 	charts/render
 

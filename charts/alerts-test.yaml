@@ -159,7 +159,7 @@ tests:
           - exp_labels: {severity: warning, namespace: estate, pod: blue-mesos-proxy-1}
             exp_annotations:
               summary: The proxy estate/blue-mesos-proxy-1 cannot reach ZooKeeper
-              description: So it finds a new leader seconds later than usual. `kubectl get mesosclouds -n estate` shows whether ZooKeeper is ready.
+              description: It therefore finds a new leader seconds later than usual. `kubectl get mesosclouds -n estate` shows whether ZooKeeper is ready.
               runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#a-proxy-gets-no-answer-from-zookeeper
   - name: a lost state and a failed backup
     interval: 1m
@@ -179,7 +179,7 @@ tests:
           - exp_labels: {severity: critical, namespace: estate, name: blue}
             exp_annotations:
               summary: The Marathon of MesosCloud estate/blue has lost its state
-              description: Its tasks run on, but none that ends is replaced. Restore a backup, or end the old tasks.
+              description: Its tasks keep running, but are not replaced when they terminate. Restore a backup, or stop the old tasks.
               runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-has-lost-its-state
       - {eval_time: 15m, alertname: MesosCloudBackupFailing, exp_alerts: []}
       - eval_time: 16m

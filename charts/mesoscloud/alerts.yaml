@@ -31,7 +31,7 @@ groups:
           severity: critical
         annotations:
           summary: The Marathon of MesosCloud {{ $labels.namespace }}/{{ $labels.name }} has lost its state
-          description: Its tasks run on, but none that ends is replaced. Restore a backup, or end the old tasks.
+          description: Its tasks keep running, but are not replaced when they terminate. Restore a backup, or stop the old tasks.
           runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-has-lost-its-state
       - alert: MesosCloudBackupFailing
         # A Job tries three times.
@@ -102,5 +102,5 @@ groups:
           severity: warning
         annotations:
           summary: The proxy {{ $labels.namespace }}/{{ $labels.pod }} cannot reach ZooKeeper
-          description: So it finds a new leader seconds later than usual. `kubectl get mesosclouds -n {{ $labels.namespace }}` shows whether ZooKeeper is ready.
+          description: It therefore finds a new leader seconds later than usual. `kubectl get mesosclouds -n {{ $labels.namespace }}` shows whether ZooKeeper is ready.
           runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#a-proxy-gets-no-answer-from-zookeeper

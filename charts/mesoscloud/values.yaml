@@ -1,13 +1,13 @@
-# Address of the operator's image, such as registry.example/mesoscloud-operator:0.1.0. Every pod of a cloud contains it too.
+# Address of the operator's image, such as registry.example/mesoscloud-operator:0.1.0. The pods of every cloud use it too.
 image: ""
-# Secrets with the registry's password, for the operator's own pods: [{name: registry}], or only their names. Clouds have
+# Secrets with the registry's credentials, for the operator's own pods: [{name: registry}], or only their names. Clouds have
 # `imagePullSecrets` in their spec.
 imagePullSecrets: []
 
 # Manages only the clouds in this namespace, which must exist, and has no permissions in others.
 watchNamespace: ""
 
-# Networks that existing Mesos estates outside the cluster may be in, such as 10.1.0.0/16. Without any, no cloud can be in front of one
+# Networks that external Mesos clusters may be in, such as 10.1.0.0/16. If the list is empty, no cloud can use an external cluster
 # (`spec.external`).
 externalNetworks: []
 
@@ -39,7 +39,7 @@ tolerations: []
 affinity: {}
 priorityClassName: ""
 
-# These need the Prometheus Operator, and the dashboard a Grafana that reads ConfigMaps with the label `grafana_dashboard`.
+# `podMonitor` and `alerts` need the Prometheus Operator. `dashboard` needs a Grafana that reads ConfigMaps labelled `grafana_dashboard`.
 monitoring:
   podMonitor: false
   alerts: false

@@ -11,7 +11,7 @@ has_other_things() {
         [[ -n $(find "$CACHE" -mindepth 1 -maxdepth 1 -regextype posix-extended ! -regex '.*-[0-9a-f]{12}' -print -quit 2>/dev/null) ]]
 }
 if has_other_things; then
-    echo "$CACHE holds other things than the testbed's: name a folder of its own in MESOSCLOUD_CACHE" >&2
+    echo "$CACHE contains files that are not the testbed's: set MESOSCLOUD_CACHE to a dedicated directory" >&2
     exit 1
 fi
 mkdir -p "$CACHE/locks"

@@ -19,10 +19,10 @@ cluster_up() {
         # Docker may not have run when the machine was checked.
         owns_node || fail "$(cluster_flaw)"
         if [[ $(cat "$CLUSTER_MADE_FROM" 2>/dev/null) != "$(docker inspect -f '{{.Id}}' "$NODE") $key" ]]; then
-            say "cluster $CLUSTER is incomplete, or was made from something else"
+            say "cluster $CLUSTER is incomplete, or was created from other inputs"
             delete_cluster
         elif ! wake_node; then
-            say "the API server of cluster $CLUSTER does not answer"
+            say "the API server of cluster $CLUSTER does not respond"
             delete_cluster
         fi
     fi
@@ -118,7 +118,7 @@ delete_cluster() {
         # They belong to root, and Docker can act as root without sudo.
         # shellcheck disable=SC2016 # expanded in there
         docker run --rm --volume "$WORK:$WORK" --entrypoint sh "$image" -ec \
-            'rm -rf "$1" && rmdir --ignore-fail-on-non-empty "${1%/*}"' - "$folder" || say "not all could be removed from $folder"
+            'rm -rf "$1" && rmdir --ignore-fail-on-non-empty "${1%/*}"' - "$folder" || say "could not remove everything from $folder"
     done
     step "delete cluster $CLUSTER" kind delete cluster --name "$CLUSTER"
 }

@@ -47,7 +47,7 @@ make_docker_cli() {
 
 start_docker() {
     ! docker_answers || return 0
-    [[ $(id -u) == 0 ]] || fail "no Docker engine answers, and only root can start one: start yours"
+    [[ $(id -u) == 0 ]] || fail "no Docker engine responds, and only root can start one: start yours"
     need iptables:iptables ip:iproute2
     # A running engine needs the folder it was started from, so this check comes only now.
     end_docker

@@ -63,7 +63,7 @@ print_report() {
         echo "of the end-to-end tests:"
         sort -rn "$E2E_SECONDS"
     fi
-    echo "$SECONDS s in all"
+    echo "$SECONDS s in total"
 }
 
 # Always for the whole workspace: with the name of a package, cargo would compile some dependencies again.

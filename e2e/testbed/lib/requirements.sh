@@ -57,7 +57,7 @@ docker_flaw() {
         if [[ $words == *"permission denied"* ]]; then
             echo "Docker runs, but $(id -un) may not use it: sudo usermod -aG docker $(id -un), then log in again"
         elif ! can_install; then
-            echo "no Docker engine answers: start yours"
+            echo "no Docker engine responds: start yours"
         fi
     fi
 }
@@ -70,14 +70,14 @@ processor_flaw() {
 # Docker Desktop's socket can be elsewhere.
 socket_flaw() {
     ! docker_answers || [[ -e $DOCKER_SOCKET ]] ||
-        echo "Docker does not answer at $DOCKER_SOCKET, where slaves look for it: allow the default socket in its settings"
+        echo "Docker does not respond at $DOCKER_SOCKET, where slaves look for it: allow the default socket in its settings"
 }
 
 cluster_flaw() {
     local cache
     ! has_node || owns_node || {
         cache=$(mounts | sed -n 's|/mesoscloud-audit-policy.yaml$||p')
-        echo "somebody else made the kind cluster $CLUSTER that is here${cache:+, with MESOSCLOUD_CACHE=$cache}." \
+        echo "somebody else made the existing kind cluster $CLUSTER${cache:+, with MESOSCLOUD_CACHE=$cache}." \
             "If nobody needs it: kind delete cluster --name $CLUSTER"
     }
 }
@@ -95,12 +95,12 @@ kind_flaw() {
 
 debian_flaw() {
     if ! command -v apt-get >/dev/null; then
-        echo "this is no Debian machine: images can only be made on one, or pulled from a container registry"
+        echo "this is not a Debian machine: images can only be built on Debian, or pulled from a container registry"
         return
     fi
     [[ -e $KEYRING ]] || echo "Debian's keys are missing: install debian-archive-keyring"
     [[ -n ${MESOSCLOUD_DEBIAN_MIRROR:-} ]] || grep -qx ID=debian /etc/os-release ||
-        echo "this is no Debian machine: name a mirror of Debian in MESOSCLOUD_DEBIAN_MIRROR"
+        echo "this is not a Debian machine: set MESOSCLOUD_DEBIAN_MIRROR to a Debian mirror"
 }
 
 # Those that kind-config.yaml publishes, unless our cluster has them already.

@@ -42,7 +42,7 @@ step() {
     exec {progress}>&-
     if ((status != 0)); then
         tail -n 40 "$log" >&2
-        fail "$what failed after $((SECONDS - began)) s; the whole log: $log"
+        fail "$what failed after $((SECONDS - began)) s; full log: $log"
     fi
     if ((SECONDS - began > 2)); then
         say "$what: $((SECONDS - began)) s"

@@ -18,7 +18,7 @@ decide_source() {
             say "a container registry has the images: the cluster pulls them"
         else
             say "$refusals"
-            say "everything is made from packages"
+            say "building all images from packages"
         fi
         ;;
     registry | packages) ;;
@@ -29,16 +29,16 @@ decide_source() {
 # registry_refusals IMAGE… prints the registry's errors for those images that it refuses, or that no registry answers.
 registry_refusals() {
     local image words
-    command -v docker >/dev/null || { echo "without Docker no container registry can be asked" && return; }
+    command -v docker >/dev/null || { echo "cannot query a container registry without Docker" && return; }
     for image in "$@"; do
         image=${image#testbed/}
         ! words=$(timeout 15 docker manifest inspect "$image" 2>&1 >/dev/null) || continue
         # Errors of Go's HTTP client begin like this if there was no answer. A late answer counts as none.
         if [[ -z $words || $words == *'Get "http'* ]]; then
-            echo "no container registry answers: ${words:-it took longer than 15 s}"
+            echo "no container registry responds: ${words:-it took longer than 15 s}"
             return
         fi
-        echo "the container registry does not give $image: $words"
+        echo "the container registry does not serve $image: $words"
     done
 }
 
