@@ -159,14 +159,14 @@ spec:
                 x-kubernetes-validations:
                 - message: 'app.id cannot change: for Marathon a new id is a new app, so create another MarathonApp'
                   rule: self.id == oldSelf.id
-                - message: 'app.id cannot end with /tasks, /versions or /restart: Marathon''s API has another meaning for them'
+                - message: 'app.id cannot end with /tasks, /versions or /restart: these paths are reserved in Marathon''s API'
                   rule: '!self.id.matches(''/(tasks|versions|restart)$'')'
                 - message: 'this is a group: write a MarathonApp for each of its apps, as kubectl mesos export --from FILE does'
                   rule: has(self.cmd) || has(self.args) || has(self.container) || !(has(self.apps) || has(self.groups))
                 - message: 'MarathonApps cannot be pods: write a MarathonApp for each of its containers'
                   rule: has(self.cmd) || has(self.args) || has(self.container) || !has(self.containers)
               cloudRef:
-                description: The cloud whose Marathon runs the app, which cannot change.
+                description: The cloud whose Marathon runs the app (immutable).
                 properties:
                   name:
                     description: Name of a MesosCloud in this namespace.
@@ -181,7 +181,7 @@ spec:
                 description: |-
                   ConfigMaps and Secrets whose entries become variables of the app, as in a pod's `envFrom`. `app.env` takes precedence over
                   them, and a later source over an earlier one. When one changes, Marathon replaces the tasks. Marathon shows the values to
-                  everyone who can use it. The operator needs permission to read a Secret:
+                  anyone who can use it. The operator needs permission to read a Secret:
                   <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md>
                 items:
                   description: EnvFromSource represents the source of a set of ConfigMaps or Secrets
@@ -217,14 +217,14 @@ spec:
                 maxItems: 50
                 type: array
                 x-kubernetes-validations:
-                - message: each entry of configFrom names a ConfigMap or a Secret
+                - message: each entry of configFrom must name either a ConfigMap or a Secret
                   rule: self.all(source, has(source.configMapRef) != has(source.secretRef))
               deletionPolicy:
                 default: Delete
                 description: |-
                   What happens to the app when this object is deleted.
 
-                  - `Delete`: Marathon deletes it, and its tasks end.
+                  - `Delete`: Marathon deletes the app and stops its tasks.
                   - `Orphan`: it keeps running.
                 enum:
                 - Delete
@@ -243,17 +243,18 @@ spec:
                 type: string
               service:
                 description: |-
-                  A Service for the app, with the name of this object and the ports that `kubectl mesos convert` gives. `service: {}` is enough.
-                  The cloud needs `spec.proxies.apps`: <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+                  A Service for the app, with the name of this object and the same ports as the Service that `kubectl mesos convert`
+                  generates. `service: {}` is enough. The cloud needs `spec.proxies.apps`:
+                  <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
                 nullable: true
                 properties:
                   target:
                     default: Marathon
                     description: |-
-                      Where the Service leads. The operator changes that only when the new target is ready, and the Service keeps its address.
+                      What the Service routes to. The operator switches only when the new target is ready, and the Service keeps its address.
 
-                      - `Marathon`: to the app's tasks.
-                      - `Deployment`: to the Deployment with the Service's name. The Service then outlives this object.
+                      - `Marathon`: the app's tasks.
+                      - `Deployment`: the Deployment with the Service's name. The Service then outlives this object.
                     enum:
                     - Marathon
                     - Deployment
@@ -354,7 +355,7 @@ spec:
                 type: integer
               selector:
                 default: ''
-                description: Always matches nothing, because instances are tasks of Mesos, not pods. A HorizontalPodAutoscaler requires it.
+                description: A label selector that matches nothing, because instances are Mesos tasks, not pods. A HorizontalPodAutoscaler requires it.
                 type: string
               staged:
                 default: 0

@@ -52,7 +52,7 @@ spec:
             description: |-
               What the cloud consists of. Every field has a default: 3 ZooKeeper servers, 3 masters, 2 Marathons, and 2 slaves on each node.
 
-              But the default images are from 2016, which container runtimes of today may refuse, and the default slaves need Docker on each
+              However, the default images are from 2016 and current container runtimes may reject them, and the default slaves need Docker on each
               node. So set all images, and `slaves.engine`.
             properties:
               backup:
@@ -118,22 +118,23 @@ spec:
                       rule: self.matches('^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|([*?]|([0-5]?[0-9])(-([0-5]?[0-9]))?)(/[1-9][0-9]?)?(,([*?]|([0-5]?[0-9])(-([0-5]?[0-9]))?)(/[1-9][0-9]?)?)* +([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*?]|(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec))(-(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)))?)(/[1-9][0-9]?)?(,([*?]|(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec))(-(0?[1-9]|1[0-2]|(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)))?)(/[1-9][0-9]?)?)* +([*?]|(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat))(-(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat)))?)(/[1-9][0-9]?)?(,([*?]|(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat))(-(0?[0-6]|(?i:sun|mon|tue|wed|thu|fri|sat)))?)(/[1-9][0-9]?)?)*)$')
                 type: object
                 x-kubernetes-validations:
-                - message: 'backup needs one place for its archives: set either backup.s3 or backup.claim'
+                - message: 'backup needs exactly one destination for its archives: set either backup.s3 or backup.claim'
                   rule: has(self.s3) != has(self.claim)
               external:
                 description: |-
-                  An existing Mesos cluster outside of this Kubernetes cluster. The MesosCloud then consists only of proxies in front of it,
-                  and its MarathonApps run there. This block can be neither added to a cloud nor removed from it. An administrator must first
-                  allow connections to the existing cluster's network: <https://github.com/mesoscloud/operator/blob/HEAD/docs/security.md>
+                  An external cluster: an existing Mesos cluster outside this Kubernetes cluster. The MesosCloud then consists only of proxies
+                  in front of it, and its MarathonApps run there. This field cannot be added to or removed from an existing cloud. An
+                  administrator must first allow connections to the external cluster's network:
+                  <https://github.com/mesoscloud/operator/blob/HEAD/docs/security.md>
                 nullable: true
                 properties:
                   credentialsSecret:
                     description: |-
-                      Secret with the existing cluster's credentials. It must be in this namespace, and can have these keys:
+                      Secret with the external cluster's credentials. It must be in this namespace, and can have these keys:
 
-                      - `zookeeper`: `user:password` for ZooKeeper's scheme `digest`.
-                      - `marathon`: `user:password` for HTTP's scheme `Basic`.
-                      - `ca.crt`: the CA certificates that signed Marathon's certificate, in PEM. Required with `marathonScheme: HTTPS`.
+                      - `zookeeper`: `user:password` for ZooKeeper's `digest` scheme.
+                      - `marathon`: `user:password` for HTTP Basic authentication.
+                      - `ca.crt`: the CA certificates that signed Marathon's certificate, in PEM format. Required with `marathonScheme: HTTPS`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -176,7 +177,7 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-validations:
-                    - message: each of external.zookeeper must be host:port, such as zk1.example.com:2181
+                    - message: each entry of external.zookeeper must be host:port, such as zk1.example.com:2181
                       rule: self.all(member, member.matches('^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?:[0-9]{1,5}$'))
                 required:
                 - zookeeper
@@ -210,8 +211,8 @@ spec:
                     type: object
                   appSecrets:
                     description: |-
-                      A Secret in this namespace whose keys the apps can name in their `secrets`, with `implementation: MesosCloud`. Everyone who can
-                      create an app can read all of it. While it or a key is missing, only the apps that need it wait.
+                      A Secret in this namespace whose keys the apps can name in their `secrets`, with `implementation: MesosCloud`. Anyone who
+                      can create an app can read the whole Secret. While the Secret or a key is missing, only the apps that need it wait.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -301,11 +302,13 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: 'env must not name LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them'
+                    - message: 'env must not set LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them from the rest of the spec'
                       rule: self.all(variable, !(variable.name in ["LIBPROCESS_IP", "LIBPROCESS_PORT", "MARATHON_HOSTNAME", "MARATHON_MASTER", "MARATHON_ZK", "MESOS_CGROUPS_ROOT", "MESOS_HOSTNAME", "MESOS_IP", "MESOS_MASTER", "MESOS_PORT", "MESOS_QUORUM", "MESOS_WORK_DIR", "MESOS_ZK", "POD_NAME", "ZOOCFGDIR"]))
                   image:
                     default: mesoscloud/marathon:1.1.1-centos-7
-                    description: 'Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, only the way back uses it.'
+                    description: |-
+                      Image with the original Marathon, configured by `MARATHON_*` variables. With `implementation: MesosCloud`, it is used only
+                      for changing back to the original.
                     maxLength: 1024
                     minLength: 1
                     type: string
@@ -336,8 +339,8 @@ spec:
                       - `Mesosphere`: the original, from `image`.
                       - `MesosCloud`: its successor with the same API, from the operator's image.
 
-                      A change to `MesosCloud` takes the original's apps over, without restarting a task. Only such a cloud can change back:
-                      <https://github.com/mesoscloud/operator/blob/HEAD/docs/takeover.md>
+                      A change to `MesosCloud` takes over the original's apps without restarting a task. A cloud can change back only after a
+                      takeover: <https://github.com/mesoscloud/operator/blob/HEAD/docs/takeover.md>
                     enum:
                     - Mesosphere
                     - MesosCloud
@@ -349,7 +352,7 @@ spec:
                     type: object
                   podOverrides:
                     description: |-
-                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. It is for settings that no
+                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. Use it for settings that no
                       other field offers: only the names and types of its fields are checked.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
@@ -399,7 +402,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -410,7 +413,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -419,8 +422,8 @@ spec:
                   taskUser:
                     default: root
                     description: |-
-                      User that tasks run as, unless their app names another. It must exist in the slaves' image. A change makes another master
-                      the leader once. Slaves with running tasks keep the previous user until these tasks have ended.
+                      User that tasks run as, unless their app names another. It must exist in the slaves' image. Changing it causes one failover
+                      of the leading master. Slaves with running tasks keep the previous user until these tasks have terminated.
                     maxLength: 32
                     minLength: 1
                     type: string
@@ -452,7 +455,7 @@ spec:
                     type: array
                   zkPath:
                     default: /marathon/my_marathon
-                    description: ZooKeeper path of Marathon, with its apps, which cannot change.
+                    description: ZooKeeper path under which Marathon stores its apps (immutable).
                     maxLength: 128
                     minLength: 2
                     type: string
@@ -579,7 +582,7 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: 'env must not name LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them'
+                    - message: 'env must not set LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them from the rest of the spec'
                       rule: self.all(variable, !(variable.name in ["LIBPROCESS_IP", "LIBPROCESS_PORT", "MARATHON_HOSTNAME", "MARATHON_MASTER", "MARATHON_ZK", "MESOS_CGROUPS_ROOT", "MESOS_HOSTNAME", "MESOS_IP", "MESOS_MASTER", "MESOS_PORT", "MESOS_QUORUM", "MESOS_WORK_DIR", "MESOS_ZK", "POD_NAME", "ZOOCFGDIR"]))
                   guard:
                     default: true
@@ -621,15 +624,15 @@ spec:
                     type: object
                   podOverrides:
                     description: |-
-                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. It is for settings that no
+                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. Use it for settings that no
                       other field offers: only the names and types of its fields are checked.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
                     default: 3
                     description: |-
-                      Number of masters: odd, and not changeable between 1 and more. One of them leads. Their quorum is derived from this number.
-                      With an even number, Mesos' replicated log would never be initialised.
+                      Number of masters, which must be odd and cannot change from 1 to more or back. One of them leads. Their quorum is derived
+                      from this number. With an even number, Mesos' replicated log would never be initialised.
                     format: int32
                     maximum: 9.0
                     type: integer
@@ -675,7 +678,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -686,7 +689,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -719,7 +722,7 @@ spec:
                         minLength: 1
                         type: string
                       storageClassName:
-                        description: StorageClass of the volumes, which cannot change. By default, that of the cluster.
+                        description: StorageClass of the volumes (immutable). If left out, the cluster's default class is used.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -755,7 +758,7 @@ spec:
                     type: array
                   zkPath:
                     default: /mesos/my_mesos
-                    description: ZooKeeper path of the masters, which cannot change. Slaves and frameworks find the leading master there.
+                    description: ZooKeeper path of the masters (immutable). Slaves and frameworks find the leading master there.
                     maxLength: 128
                     minLength: 2
                     type: string
@@ -802,7 +805,7 @@ spec:
                     type: object
                   apps:
                     description: |-
-                      The proxy in front of the apps, which gives each an address. `apps: {}` enables it, and restarts nothing:
+                      The proxy in front of the apps, which gives each app an address. `apps: {}` enables it, and restarts nothing:
                       <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
                     nullable: true
                     properties:
@@ -818,8 +821,8 @@ spec:
                       from:
                         description: |-
                           Clients that can connect to the apps through this proxy, as in a NetworkPolicy. This gives them no access to Marathon. If
-                          left out, these are the pods of the cloud's own namespace, or everybody if `service.type` publishes the proxy. The cloud's
-                          tasks are always admitted.
+                          left out, only the pods of the cloud's own namespace can connect, or anyone if `service.type` publishes the proxy. The cloud's
+                          tasks are always allowed.
                         items:
                           description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                           properties:
@@ -1052,13 +1055,13 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: 'env must not name LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them'
+                    - message: 'env must not set LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them from the rest of the spec'
                       rule: self.all(variable, !(variable.name in ["LIBPROCESS_IP", "LIBPROCESS_PORT", "MARATHON_HOSTNAME", "MARATHON_MASTER", "MARATHON_ZK", "MESOS_CGROUPS_ROOT", "MESOS_HOSTNAME", "MESOS_IP", "MESOS_MASTER", "MESOS_PORT", "MESOS_QUORUM", "MESOS_WORK_DIR", "MESOS_ZK", "POD_NAME", "ZOOCFGDIR"]))
                   from:
                     description: |-
-                      Clients that can connect to the proxies, and to tasks with `slaves.engine: Pod`, as in a NetworkPolicy. If left out, these
-                      are the pods of the cloud's own namespace, or everybody if `service.type` publishes the proxies outside of the cluster. If
-                      it is set, published proxies answer only at the nodes where their pods run.
+                      Clients that can connect to the proxies, and to tasks with `slaves.engine: Pod`, as in a NetworkPolicy. If left out, only
+                      the pods of the cloud's own namespace can connect, or anyone if `service.type` publishes the proxies outside of the cluster.
+                      If it is set, published proxies respond only on the nodes where their pods run.
                     items:
                       description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                       properties:
@@ -1152,7 +1155,7 @@ spec:
                     default: 5000
                     description: |-
                       Milliseconds for which a request waits for a new leader before it gets a 503. Only GET, HEAD and OPTIONS requests wait. With
-                      0, none does. The clients of an app that has no task wait about as long.
+                      0, no request waits. The clients of an app that has no task wait about as long.
                     format: int32
                     maximum: 30000.0
                     minimum: 0.0
@@ -1190,7 +1193,7 @@ spec:
                     type: object
                   podOverrides:
                     description: |-
-                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. It is for settings that no
+                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. Use it for settings that no
                       other field offers: only the names and types of its fields are checked.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
@@ -1238,7 +1241,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -1249,7 +1252,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -1315,7 +1318,7 @@ spec:
                             type: integer
                           mesos:
                             default: 5050
-                            description: Port of Mesos, where the leading master answers.
+                            description: Port of Mesos, which routes to the leading master.
                             format: int32
                             maximum: 65535.0
                             minimum: 1.0
@@ -1371,7 +1374,7 @@ spec:
                   users:
                     description: |-
                       Secret with the users of the Mesos and Marathon proxies. Each key is a user's name, and its value the password. These
-                      proxies then refuse everybody else. The ZooKeeper proxy has no users.
+                      proxies then reject all other clients. The ZooKeeper proxy has no users.
                     nullable: true
                     properties:
                       name:
@@ -1473,7 +1476,7 @@ spec:
                   dockerClient:
                     default:
                       image: docker:28.5.2-cli
-                    description: Docker client for slaves whose image has none that their Docker accepts.
+                    description: Docker client to use if the slaves' image has no client that their Docker engine accepts.
                     properties:
                       image:
                         default: docker:28.5.2-cli
@@ -1485,12 +1488,12 @@ spec:
                   engine:
                     default: Node
                     description: |-
-                      Whose Docker runs the tasks.
+                      Which Docker engine runs the tasks.
 
                       - `Node`: the node's own, which clusters such as EKS, GKE and AKS do not have.
                       - `Pod`: one in each slave's pod, which needs nothing on the nodes. The tasks' persistent volumes are lost with the pod.
 
-                      Either way, the namespace must admit privileged pods.
+                      Either way, the namespace must allow privileged pods.
                     enum:
                     - Node
                     - Pod
@@ -1580,12 +1583,12 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: 'env must not name LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them'
+                    - message: 'env must not set LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them from the rest of the spec'
                       rule: self.all(variable, !(variable.name in ["LIBPROCESS_IP", "LIBPROCESS_PORT", "MARATHON_HOSTNAME", "MARATHON_MASTER", "MARATHON_ZK", "MESOS_CGROUPS_ROOT", "MESOS_HOSTNAME", "MESOS_IP", "MESOS_MASTER", "MESOS_PORT", "MESOS_QUORUM", "MESOS_WORK_DIR", "MESOS_ZK", "POD_NAME", "ZOOCFGDIR"]))
                   extraMounts:
-                    description: Additional files or folders of the node for the slaves, such as a library that the image lacks.
+                    description: Additional files or directories of the node to mount in the slaves, such as a library that the image lacks.
                     items:
-                      description: A file or folder of the node that is mounted in the slave.
+                      description: A file or directory of the node that is mounted in the slave.
                       properties:
                         hostPath:
                           description: Path on the node.
@@ -1617,8 +1620,8 @@ spec:
                   image:
                     default: mesoscloud/mesos-slave:0.28.1-centos-7
                     description: |-
-                      Image with `mesos-slave` or `mesos-agent`, configured by `MESOS_*` variables. If it has an `/entrypoint.sh`, that starts the
-                      slave.
+                      Image with `mesos-slave` or `mesos-agent`, configured by `MESOS_*` variables. If it has an `/entrypoint.sh`, that script
+                      starts the slave.
                     maxLength: 1024
                     minLength: 1
                     type: string
@@ -1669,8 +1672,8 @@ spec:
                     default:
                       image: docker:28.5.2-dind
                     description: |-
-                      Docker in the slaves' pods, with `engine: Pod`. It pulls the images of the tasks with the credentials in `imagePullSecrets`,
-                      and loses them when the pod is deleted.
+                      Docker in the slaves' pods, with `engine: Pod`. It pulls the images of the tasks with the credentials in `imagePullSecrets`.
+                      The images are lost when the pod is deleted.
                     properties:
                       image:
                         default: docker:28.5.2-dind
@@ -1687,7 +1690,7 @@ spec:
                     type: object
                   podOverrides:
                     description: |-
-                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. It is for settings that no
+                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. Use it for settings that no
                       other field offers: only the names and types of its fields are checked.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
@@ -1726,7 +1729,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -1737,7 +1740,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -1745,9 +1748,9 @@ spec:
                     type: object
                   taskPorts:
                     description: |-
-                      Ports of each node for tasks, chosen by the operator if left out. The slaves of a node divide them. The operator chooses a
-                      thousand that no other cloud uses, 29000 to 29999 for the first cloud, and does not change them. If you set this, set both
-                      ends: their defaults, 31000 and 32000, are among the ports that Kubernetes uses for Services.
+                      Ports of each node for tasks, chosen by the operator if left out. The slaves of a node divide them. The operator chooses
+                      1,000 ports that no other cloud uses, 29000 to 29999 for the first cloud, and does not change them. If you set this, set
+                      both ends: their defaults, 31000 and 32000, are among the ports that Kubernetes uses for Services.
                     nullable: true
                     properties:
                       begin:
@@ -1796,7 +1799,7 @@ spec:
                   workDir:
                     default: /var/lib/mesoscloud
                     description: |-
-                      Folder for the slaves' state and their tasks' sandboxes, which cannot change. With `engine: Node`, it is on the node, and
+                      Directory for the slaves' state and their tasks' sandboxes (immutable). With `engine: Node`, it is on the node, and
                       has the same path in the slaves' pods, because the node's Docker uses paths in it.
                     maxLength: 256
                     minLength: 2
@@ -1820,7 +1823,7 @@ spec:
                   windows: []
                 description: |-
                   When the pods of a running cloud are recreated after an upgrade of the operator. Slaves are never recreated automatically,
-                  because their tasks end with them.
+                  because that stops their tasks.
                 properties:
                   policy:
                     default: OnDemand
@@ -1859,7 +1862,7 @@ spec:
                           maxLength: 5
                           type: string
                           x-kubernetes-validations:
-                          - message: updates.windows.from must be a time of the day such as 02:30
+                          - message: updates.windows.from must be a time of day such as 02:30
                             rule: self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')
                         hours:
                           description: Hours for which it stays open.
@@ -1992,7 +1995,7 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: 'env must not name LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them'
+                    - message: 'env must not set LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them from the rest of the spec'
                       rule: self.all(variable, !(variable.name in ["LIBPROCESS_IP", "LIBPROCESS_PORT", "MARATHON_HOSTNAME", "MARATHON_MASTER", "MARATHON_ZK", "MESOS_CGROUPS_ROOT", "MESOS_HOSTNAME", "MESOS_IP", "MESOS_MASTER", "MESOS_PORT", "MESOS_QUORUM", "MESOS_WORK_DIR", "MESOS_ZK", "POD_NAME", "ZOOCFGDIR"]))
                   image:
                     default: mesoscloud/zookeeper:3.4.8-centos-7
@@ -2023,9 +2026,9 @@ spec:
                   maxSessionTimeout:
                     default: 4000
                     description: |-
-                      Longest session in milliseconds: when a node is lost, its leader is replaced after this time. Mesos 0.28.1 always requests
-                      10 s, so this setting shortens its sessions. Marathon 1.6 and newer, as the tag of its image shows, gets at least 10 s,
-                      because it exits when ZooKeeper does not answer for two thirds of its session.
+                      Maximum session timeout in milliseconds: when a node is lost, its leader is replaced after this time. Mesos 0.28.1 always
+                      requests 10 s, so this setting shortens its sessions. Marathon 1.6 and newer, as the tag of its image shows, gets at least
+                      10 s, because it exits when ZooKeeper does not respond for two thirds of its session.
                     format: int32
                     maximum: 60000.0
                     minimum: 1000.0
@@ -2037,15 +2040,15 @@ spec:
                     type: object
                   podOverrides:
                     description: |-
-                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. It is for settings that no
+                      PodTemplateSpec that is merged over the operator's own. Items of lists are matched by their name. Use it for settings that no
                       other field offers: only the names and types of its fields are checked.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
                     default: 3
                     description: |-
-                      Number of servers: odd, and not changeable between 1 and more. An even number tolerates no more failures than the odd number
-                      below it.
+                      Number of servers, which must be odd and cannot change from 1 to more or back. An even number tolerates no more failures
+                      than the odd number below it.
                     format: int32
                     maximum: 9.0
                     type: integer
@@ -2091,7 +2094,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -2102,7 +2105,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: must be a quantity of Kubernetes, such as 500m, 2 or 1Gi
+                          - message: must be a Kubernetes quantity, such as 500m, 2 or 1Gi
                             rule: isQuantity(self) || !('%s'.format([self]) in [self])
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 16
@@ -2135,7 +2138,7 @@ spec:
                         minLength: 1
                         type: string
                       storageClassName:
-                        description: StorageClass of the volumes, which cannot change. By default, that of the cluster.
+                        description: StorageClass of the volumes (immutable). If left out, the cluster's default class is used.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -2208,7 +2211,7 @@ spec:
                         description: The archive and what it contains, or the error and its remedy.
                         type: string
                       time:
-                        description: When it ended.
+                        description: When the backup finished.
                         format: date-time
                         type: string
                     required:
@@ -2223,7 +2226,7 @@ spec:
                         description: The archive and what it contains, or the error and its remedy.
                         type: string
                       time:
-                        description: When it ended.
+                        description: When the backup finished.
                         format: date-time
                         type: string
                     required:
@@ -2302,12 +2305,14 @@ spec:
                   type: object
                 type: array
               frameworkId:
-                description: The id of Marathon's framework in Mesos. If Marathon has another one while this framework still has tasks, it has lost its state.
+                description: |-
+                  The id of Marathon's framework in Mesos. If Marathon has a different id while this framework still has tasks, Marathon has
+                  lost its state.
                 nullable: true
                 type: string
               leaders:
                 default: {}
-                description: Leaders of Mesos, Marathon and ZooKeeper, and since when they lead.
+                description: Leaders of Mesos, Marathon and ZooKeeper, and when they became leaders.
                 properties:
                   marathon:
                     description: The leading Marathon.
@@ -2569,7 +2574,7 @@ spec:
         x-kubernetes-validations:
         - message: metadata.name must start with a letter, contain only a-z, 0-9 and '-', and have at most 40 characters, because Services and pods are named after it
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$')
-        - message: 'marathon.implementation cannot change to the original, which has never had this cloud''s apps: create a second cloud with the original, and bring the apps there with `kubectl mesos export`'
+        - message: 'marathon.implementation cannot change to the original, which has never had this cloud''s apps: create a second cloud with the original, and move the apps there with `kubectl mesos export`'
           rule: has(self.spec) && has(self.spec.marathon) && has(self.spec.marathon.implementation) && self.spec.marathon.implementation == 'MesosCloud' || !(has(oldSelf.spec) && has(oldSelf.spec.marathon) && has(oldSelf.spec.marathon.implementation) && oldSelf.spec.marathon.implementation == 'MesosCloud') || has(oldSelf.status) && has(oldSelf.status.takeover)
     served: true
     storage: true

@@ -129,7 +129,7 @@ fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<P
         ("/spec/proxies/apps", "gives every app an address".to_owned()),
         (
             "/spec/marathon/implementation",
-            format!("cannot be changed later. If you need Marathon's pods or volumes, write `image: {marathon}` instead"),
+            format!("cannot be removed later. If you need Marathon's pods or external volumes, write `image: {marathon}` instead"),
         ),
     ]);
     let with = |members: i32, marathons: i32| {

@@ -85,7 +85,7 @@ fn ipv4(service: &Service) -> Finding {
     match spec.and_then(|spec| spec.cluster_ip.as_deref()) {
         Some(address) if address.contains(':') => Finding::Bad(
             "the cluster gives pods and Services IPv6 addresses first, and Mesos needs IPv4".to_owned(),
-            "use a cluster with IPv4, or one with both families that has IPv4 first".to_owned(),
+            "use an IPv4 cluster, or a dual-stack cluster whose primary family is IPv4".to_owned(),
         ),
         Some(_) => Finding::Good("pods and Services have IPv4 addresses".to_owned()),
         None => Finding::unknown(

@@ -66,7 +66,7 @@ pub async fn follow(client: Client, namespace: &str, name: &str, desired: watch:
                 "the ConfigMap holds no proxy configuration, keeping the previous one"
             ),
             Err(error) => {
-                tracing::warn!(name, %error, "failed to watch the ConfigMap, keeping the previous configuration")
+                tracing::warn!(name, %error, "failed to watch the ConfigMap, keeping the previous configuration");
             }
         }
     }

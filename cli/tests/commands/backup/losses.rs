@@ -142,7 +142,7 @@ async fn the_plan_comes_first_and_names_what_goes() {
         let (origin, changes) = planned.split_once('\n').unwrap();
         assert!(
             origin.starts_with("The archive of the cloud estate/cloud was made at 20")
-                && origin.ends_with("UTC, with 3 apps and 3 tasks.")
+                && origin.ends_with("UTC, and has 3 apps and 3 tasks.")
         );
         let nodes = if framework == "a" { 6 } else { 7 };
         let expected = format!(

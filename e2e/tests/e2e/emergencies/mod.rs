@@ -85,7 +85,7 @@ fn the_former_operator_takes_the_place_of_a_faulty_one() -> Result {
             Ok(is_explained.then_some(()).ok_or(seen))
         })
         .await?;
-        reader.types("A newer operator makes trouble", &[]).await?;
+        reader.types("A newer operator causes problems", &[]).await?;
         operator::provoke_repair(&cloud).await?;
         cloud.wait_until_settled().await?;
         assert_eq!(cloud.pod_identities().await?, before);

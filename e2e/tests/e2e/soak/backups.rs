@@ -26,7 +26,7 @@ fn a_deleted_namespace_comes_back_from_the_bucket() -> Result {
         let endpoint = format!("http://{address}:{}", s3.port);
         let (_, setting) = PAGE.split_once("```yaml\n").context("the page has a setting")?;
         let (setting, _) = setting.split_once("```").context("it ends")?;
-        let mut spec = serde_yaml_ng::from_str::<Value>(setting)?["spec"].take();
+        let mut spec = json!({"backup": serde_yaml_ng::from_str::<Value>(setting)?["spec"]["backup"]});
         spec["backup"]["s3"]["endpoint"] = json!(endpoint);
         spec["proxies"] = json!({"service": fixed_node_ports()});
         let cloud = fixture.run_small_cloud(SAMPLE_NAME, spec).await?;

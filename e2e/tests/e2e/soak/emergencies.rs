@@ -46,7 +46,9 @@ fn zookeeper_keeps_its_data_on_new_disks() -> Result {
         cloud
             .wait_for_condition("Stalled", "True", "VolumeExpansionUnsupported")
             .await?;
-        estate.recovers("Its class cannot expand", &[]).await?;
+        estate
+            .recovers("The StorageClass does not allow expansion", &[])
+            .await?;
         let claims: Api<PersistentVolumeClaim> = fixture.cluster.api(&cloud.namespace);
         let members = ListParams::default().labels("app.kubernetes.io/component=zookeeper");
         for claim in claims.list(&members).await? {
@@ -130,7 +132,10 @@ fn marathon_is_set_back_passwords_change_and_the_cloud_goes() -> Result {
         };
         set_password(json!("")).await?;
         eventually("the page shows what the proxy refuses", async || {
-            let seen = estate.reader.types("A proxy refuses its settings", &[]).await?;
+            let seen = estate
+                .reader
+                .types("A proxy rejects its configuration", &[])
+                .await?;
             Ok(seen.contains("the password of bob").then_some(()).ok_or(seen))
         })
         .await?;
@@ -139,7 +144,7 @@ fn marathon_is_set_back_passwords_change_and_the_cloud_goes() -> Result {
         let certificate = new_certificate(&estate.reader)?;
         estate
             .reader
-            .types("A certificate ends, or a password has to change", &[])
+            .types("A certificate expires, or a password has to change", &[])
             .await?;
         let proxy = find_endpoint(&cloud.status().await?, "cloud-marathon-proxy")?.clone();
         let (address, port) = (&proxy.address, proxy.port);
@@ -155,7 +160,7 @@ fn marathon_is_set_back_passwords_change_and_the_cloud_goes() -> Result {
         })
         .await?;
 
-        estate.reader.types("The cloud has to go", &[]).await?;
+        estate.reader.types("Deleting a cloud", &[]).await?;
         cloud.wait_for_ready_pods(0).await?;
         let claims: Api<PersistentVolumeClaim> = fixture.cluster.api(&cloud.namespace);
         assert_eq!(claims.list(&ListParams::default()).await?.items, []);
