@@ -1,6 +1,5 @@
 //! MesosCloud's own Marathon, as a running program.
 
-use std::sync::Once;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use serde_json::{Value, json};
@@ -47,10 +46,8 @@ impl Site {
         Marathon { port, program }
     }
 
-    /// Starts the stand-in for the original (`e2e/original`) in the version 1.11.24 or 1.1.1.
+    /// Starts the stand-in for the original (`e2e/original`) in the version 1.11.24 or 1.1.1. `Mesos::shared` builds it.
     pub fn start_original(&self, version: &str, more: &[(&str, &str)]) -> Marathon {
-        static BUILT: Once = Once::new();
-        BUILT.call_once(|| testbed::build("original-marathon"));
         let (port, more) = (free_port(), [&[("ORIGINAL_VERSION", version)], more].concat());
         let program = self.run("original-marathon", &[], port, &more);
         Marathon { port, program }

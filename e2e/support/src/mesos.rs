@@ -211,7 +211,10 @@ impl Mesos {
     /// The ones that all tests share that run at the same time. They end with the last of these tests.
     pub async fn shared() -> Arc<Self> {
         static SHARED: tokio::sync::Mutex<Weak<Mesos>> = tokio::sync::Mutex::const_new(Weak::new());
+        static BUILT: Once = Once::new();
         let mut shared = SHARED.lock().await;
+        // A build blocks the test's thread, so it has to finish before the test has a ZooKeeper session that could expire.
+        BUILT.call_once(|| testbed::build("original-marathon"));
         if let Some(mesos) = shared.upgrade() {
             return mesos;
         }
