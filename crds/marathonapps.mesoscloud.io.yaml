@@ -101,7 +101,7 @@ spec:
                     type: number
                   env:
                     additionalProperties:
-                      type: string
+                      x-kubernetes-preserve-unknown-fields: true
                     nullable: true
                     type: object
                   fetch:

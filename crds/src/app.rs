@@ -230,6 +230,8 @@ pub struct TaskFailure {
 fn app(_: &mut SchemaGenerator) -> Schema {
     let texts = json_schema!({"type": "array", "items": {"type": "string"}});
     let named_texts = json_schema!({"type": "object", "additionalProperties": {"type": "string"}});
+    // A value is a string or `{secret: NAME}`. A CRD cannot express that, so the chart's admission policy checks it.
+    let variables = json_schema!({"type": "object", "additionalProperties": {"x-kubernetes-preserve-unknown-fields": true}});
     let object = json_schema!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
     let objects = json_schema!({"type": "array", "items": object});
     let amount = json_schema!({"type": "number", "minimum": 0});
@@ -245,7 +247,7 @@ fn app(_: &mut SchemaGenerator) -> Schema {
             "instances": {"type": "integer", "format": "int32", "minimum": 0, "default": 1},
             "cpus": amount, "mem": amount, "disk": amount,
             "cmd": {"type": "string"}, "args": texts, "user": {"type": "string"},
-            "env": named_texts, "labels": named_texts,
+            "env": variables, "labels": named_texts,
             "container": object, "healthChecks": objects,
             "constraints": {"type": "array", "items": texts},
             "dependencies": texts, "uris": texts, "fetch": objects,

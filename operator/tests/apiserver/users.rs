@@ -1,11 +1,12 @@
-//! A cloud runs pods on behalf of whoever creates it. So only those who may create pods themselves may create clouds.
+//! A cloud runs pods on behalf of whoever creates it. So only those who may create pods themselves may create clouds. The same admission
+//! policy checks the variables of apps.
 
 use k8s_openapi::api::rbac::v1::ClusterRoleBinding;
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
-use mesoscloud_crds::MesosCloud;
+use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_support::eventually;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::server::{ApiServer, PATIENCE, apply, cloud, create_namespace, manifest_objects};
 
@@ -18,11 +19,7 @@ const REFUSAL: &str = "may create pods and services in this namespace themselves
 async fn only_those_who_may_create_pods_may_create_clouds() {
     let (server, admin) = ApiServer::shared().await;
     create_namespace(&admin, "estate").await;
-    for object in manifest_objects(MANIFEST) {
-        if NAMES.contains(&object.name_any().as_str()) {
-            apply(&admin, &object).await;
-        }
-    }
+    install_policy(&admin).await;
     // Gives a user these ClusterRoles, and returns how this user reaches clouds.
     let create_user = async |name: &str, roles: &[&str]| {
         for role in roles {
@@ -70,4 +67,67 @@ async fn only_those_who_may_create_pods_may_create_clouds() {
     // The garbage collector makes such changes, and must not be refused.
     let metadata = json!({"metadata": {"finalizers": ["foregroundDeletion"]}});
     assert_eq!(change(&limited, metadata).await, Ok(()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_variable_is_a_string_or_a_reference_to_a_secret() {
+    let (_server, admin) = ApiServer::shared().await;
+    create_namespace(&admin, "variable-types").await;
+    install_policy(&admin).await;
+    let apps = Api::<MarathonApp>::namespaced(admin, "variable-types");
+    let stored = async |env: &Value| {
+        let app = json!({
+            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp",
+            "spec": {"cloudRef": {"name": "blue"}, "app": {"id": "/db", "env": env}},
+        });
+        let params = PatchParams::apply("test").dry_run();
+        let applied = apps.patch("db", &params, &Patch::Apply(app)).await;
+        applied
+            .map(|app| app.spec.app["env"].clone())
+            .map_err(|error| error.to_string())
+    };
+    for value in [
+        json!(8080),
+        json!(1.5),
+        json!(true),
+        json!(["a"]),
+        json!({}),
+        json!({"secret": 1}),
+        json!({"secrets": "a"}),
+        json!({"secret": "a", "key": "b"}),
+    ] {
+        let env = json!({"A": "1", "B": value});
+        // The API server enforces a new policy only after some moments.
+        let error = eventually(&format!("{env} is rejected"), PATIENCE, async || {
+            stored(&env).await.err()
+        })
+        .await;
+        assert!(
+            error.contains("spec.app.env.B must be a string or"),
+            "{env}: {error}"
+        );
+    }
+    let references = |count: usize| {
+        (0..count)
+            .map(|number| (format!("V{number}"), json!({"secret": "a"})))
+            .collect()
+    };
+    for env in [
+        json!({"A": "", "B": {"secret": "password"}}),
+        json!({}),
+        Value::Null,
+        // The most that the policy checks, and one more.
+        references(2000),
+        references(2001),
+    ] {
+        assert_eq!(stored(&env).await, Ok(env));
+    }
+}
+
+async fn install_policy(admin: &Client) {
+    for object in manifest_objects(MANIFEST) {
+        if NAMES.contains(&object.name_any().as_str()) {
+            apply(admin, &object).await;
+        }
+    }
 }

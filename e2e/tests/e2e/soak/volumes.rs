@@ -1,15 +1,16 @@
-//! Proves that the file of a Docker app in its persistent volume survives the task and the slave's pod, and that the app gets its secret. Only
+//! Proves that the file of a MarathonApp in its persistent volume survives the task and the slave's pod, and that the app gets its secret. Only
 //! a cluster has a slave in a container whose tasks run on the node's Docker, and a Secret that the kubelet mounts.
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
-use kube::api::PostParams;
+use kube::api::{Patch, PatchParams, PostParams};
+use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::cloud::{fixed_node_ports, small_spec};
 use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{Marathon, Task, web_app};
-use mesoscloud_e2e::marathon_app::kill_task;
+use mesoscloud_e2e::marathon_app::{kill_task, wait_for};
 use mesoscloud_e2e::{Cloud, Result, test};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::pod_engine::only_slave;
 
@@ -39,7 +40,15 @@ fn a_containers_file_outlives_its_task_and_its_slaves_pod() -> Result {
             {"containerPath": "/db", "hostPath": "data", "mode": "RW"},
         ]);
         let marathon = Marathon::at_node_port(&fixture.cluster).await?;
-        marathon.post(&app).await?;
+        let apps = fixture.cluster.api::<MarathonApp>(&cloud.namespace);
+        let declare = async |app: &Value| {
+            let spec = json!({"cloudRef": {"name": cloud.name}, "app": app});
+            let object = json!({"apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "spec": spec});
+            apps.patch("db", &PatchParams::apply("test"), &Patch::Apply(object))
+                .await
+        };
+        declare(&app).await?;
+        wait_for(&apps, "db", "Ready", "AppReady", 1).await?;
         let first = marathon.wait_for_healthy_task("/db", None).await?;
         assert_eq!(file(&first).await?, "sesame\n");
 
@@ -52,6 +61,15 @@ fn a_containers_file_outlives_its_task_and_its_slaves_pod() -> Result {
             .await?;
         let third = marathon.wait_for_healthy_task("/db", Some(&second.id)).await?;
         assert_eq!(file(&third).await?, "sesame\n".repeat(3));
+
+        app["instances"] = json!(0);
+        declare(&app).await?;
+        wait_for(&apps, "db", "Ready", "AppReady", 0).await?;
+        (app["instances"], app["env"]["RELEASE"]) = (json!(1), json!("2"));
+        declare(&app).await?;
+        wait_for(&apps, "db", "Ready", "AppReady", 1).await?;
+        let fourth = marathon.wait_for_healthy_task("/db", Some(&third.id)).await?;
+        assert_eq!(file(&fourth).await?, "sesame\n".repeat(4));
         Ok(())
     })
 }
