@@ -269,11 +269,11 @@ mod tests {
             ("a\\", "not a valid"),
             (r"(a\g<1>?)", "not a valid"),
             (&long, "4096 bytes"),
-            ("(a{1000}){1000}", "size of 10000"),
-            ("(((a{99999}){99999}){99999}){99999}", "size of 10000"),
-            (r"\p{L}{50}", "size of 10000"),
-            (r"(?i)[\Wa][\Wb][\Wc]", "size of 10000"),
-            (&many_parts, "size of 10000"),
+            ("(a{1000}){1000}", "size of at most 10000"),
+            ("(((a{99999}){99999}){99999}){99999}", "size of at most 10000"),
+            (r"\p{L}{50}", "size of at most 10000"),
+            (r"(?i)[\Wa][\Wb][\Wc]", "size of at most 10000"),
+            (&many_parts, "size of at most 10000"),
         ] {
             let problem = problem(source).unwrap_or_default();
             assert!(problem.contains(expected), "{source}: {problem}");

@@ -145,7 +145,7 @@ mod tests {
         let webhook = r#"admission webhook "warden" denied the request: no privileged pods"#;
         let rights = r#"pods is forbidden: User "ann" cannot create resource "pods" in API group "" in the namespace "x""#;
         for (created, labelled, declared, expected) in [
-            (Ok(()), None, None, "✓ namespace x admits"),
+            (Ok(()), None, None, "✓ namespace x allows"),
             (refused(403, security), None, None, "✗ namespace x does not allow"),
             (
                 refused(403, security),
@@ -171,7 +171,7 @@ mod tests {
                 refused(403, rights),
                 Some("privileged"),
                 None,
-                "✓ namespace x admits",
+                "✓ namespace x allows",
             ),
             (
                 refused(403, rights),

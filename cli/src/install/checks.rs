@@ -130,9 +130,9 @@ mod tests {
             (NAMESPACE, &none, &none, None),
             ("tools", &none, &none, Some("namespace tools")),
             (NAMESPACE, &none, &release, Some("`helm uninstall mesos`")),
-            (NAMESPACE, &kustomization, &none, Some("Kustomization base ")),
-            (NAMESPACE, &flux_release, &release, Some("HelmRelease base ")),
-            (NAMESPACE, &none, &application, Some("Application estate ")),
+            (NAMESPACE, &kustomization, &none, Some("Kustomization base:")),
+            (NAMESPACE, &flux_release, &release, Some("HelmRelease base:")),
+            (NAMESPACE, &none, &application, Some("Application estate:")),
         ] {
             let metadata = json!({"namespace": namespace, "labels": labels, "annotations": annotations});
             let deployment = serde_json::from_value(json!({"metadata": metadata})).unwrap();

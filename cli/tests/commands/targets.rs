@@ -66,7 +66,7 @@ async fn an_export_names_every_change_of_meaning() {
             EXPORT,
             &[
                 "no cluster is configured",
-                "MESOS_HTTPS becomes HTTPS",
+                "MESOS_HTTPS health check becomes HTTPS",
                 "MAX_PER\",\"2\"] is left out",
             ],
         ),

@@ -255,7 +255,7 @@ async fn the_operator_comes_and_goes_and_clouds_stay() {
     ] {
         let refusal = fails(&kubeconfig, &arguments).await;
         assert!(
-            refusal.contains("would delete 1 cloud ") && refusal.contains("estate/blue"),
+            refusal.contains("would delete 1 cloud,") && refusal.contains("estate/blue"),
             "{refusal}"
         );
         assert_lives(&clouds).await;

@@ -249,5 +249,5 @@ fn the_distinct_regular_expressions_of_a_request_are_limited() {
             .is_ok()
     );
     let found = errors(schema::GROUP.check(&group(|index| format!("[a-z]{{1,999}}{index}"))));
-    assert!(found[0].contains("total size of 200000"), "{found:?}");
+    assert!(found[0].contains("total size of at most 200000"), "{found:?}");
 }

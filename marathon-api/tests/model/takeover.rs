@@ -67,11 +67,21 @@ fn each_obstacle_is_named() {
             json!([{"id": "/p"}]),
             "/p: MesosCloud's Marathon does not support pods",
         ),
-        ("", "pods", json!({}), "GET /v2/pods is not"),
-        ("", "deployments", json!(null), "GET /v2/deployments is not"),
-        ("", "info", json!("<html>"), "GET /v2/info is not"),
+        ("", "pods", json!({}), "GET /v2/pods does not look like"),
+        (
+            "",
+            "deployments",
+            json!(null),
+            "GET /v2/deployments does not look like",
+        ),
+        ("", "info", json!("<html>"), "GET /v2/info does not look like"),
         // Without the list, it is not known that there are no apps.
-        ("/groups", "apps", json!(null), "GET /v2/groups is not"),
+        (
+            "/groups",
+            "apps",
+            json!(null),
+            "GET /v2/groups does not look like",
+        ),
         ("/info", "version", json!("0.15.3"), "has version 0.15.3"),
         ("/info", "version", json!("1.12.0"), "has version 1.12.0"),
         (

@@ -74,7 +74,10 @@ fn the_command_line_overrides_variables() {
         ("--http_port 2", Ok(2)),
         ("--http_port=2 --metrics", Ok(2)),
         ("", Ok(1)),
-        ("--http_port 2 3", Err("unexpected argument '3'".to_owned())),
+        (
+            "--http_port 2 3",
+            Err("unexpected argument '3', which is not the value of any flag".to_owned()),
+        ),
     ] {
         let arguments = line.split_whitespace().map(str::to_owned);
         let settings = Settings::read(variables.clone().into_iter(), arguments);

@@ -95,7 +95,7 @@ impl Pass<'_> {
             let session = memories.of(self.object, |memory| memory.elections.session());
             match withdraw(session, &electorate, &left).await {
                 Ok(true) => {
-                    tracing::info!(%pod, node, "withdrew the candidacy of a master whose pod is gone")
+                    tracing::info!(%pod, node, "withdrew the candidacy of a master whose pod is gone");
                 }
                 Ok(false) => {}
                 Err(error) => {

@@ -46,7 +46,7 @@ async fn create(client: Client, namespace: String, jobs: Vec<Job>) {
             Err(kube::Error::Api(status)) if status.code == 409 => {}
             // The namespace may have been deleted with the cloud.
             Err(error) => {
-                tracing::warn!(namespace, name, %error, "failed to remove a work directory of slaves from its node")
+                tracing::warn!(namespace, name, %error, "failed to remove a work directory of slaves from its node");
             }
         }
     }

@@ -198,7 +198,7 @@ fn writable(work_dir: &Path) -> Result<(), PreflightFailure> {
         PreflightFailure::new(
             "WorkDirNotWritable",
             format!(
-                "the slave cannot write to its work folder {}: {error}",
+                "the slave cannot write to its work directory {}: {error}",
                 work_dir.display()
             ),
             "free or repair the node's disk, or set spec.slaves.workDir when the cloud is created",

@@ -31,13 +31,13 @@ impl Engine {
             if socket.starts_with(POD_ENGINE_DIR) {
                 return PreflightFailure::new(
                     "PreflightFailed",
-                    format!("the Docker engine in the slave's pod does not answer: {why}"),
+                    format!("the Docker engine in the slave's pod does not respond: {why}"),
                     "see the log of the container docker",
                 );
             }
             PreflightFailure::new(
                 "NoDockerSocket",
-                format!("Docker does not answer at the node's /var/run/docker.sock: {why}"),
+                format!("Docker does not respond at the node's /var/run/docker.sock: {why}"),
                 "set spec.slaves.engine to Pod, run Docker on the node, or set spec.slaves.containerizers to [mesos]",
             )
         };
@@ -125,7 +125,7 @@ async fn refusal(answer: Response) -> String {
     let answer: Value = answer.json().await.unwrap_or_default();
     answer["message"]
         .as_str()
-        .map_or_else(|| format!("it answers {status}"), str::to_owned)
+        .map_or_else(|| format!("it responds with {status}"), str::to_owned)
 }
 
 #[cfg(test)]
@@ -184,7 +184,7 @@ mod tests {
             (
                 StatusCode::BAD_GATEWAY,
                 "<html>",
-                Err("it answers 502 Bad Gateway"),
+                Err("it responds with 502 Bad Gateway"),
             ),
         ] {
             let (engine, _folder) = engine(status, body).await;

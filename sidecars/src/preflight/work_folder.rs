@@ -38,7 +38,7 @@ pub async fn lock(work_dir: &Path) -> Result<File, PreflightFailure> {
         return Err(PreflightFailure::new(
             "WorkDirShared",
             format!(
-                "the slave {user} uses the same work folder {}: the nodes share its storage",
+                "the slave {user} uses the same work directory {}: the nodes share its storage",
                 work_dir.display()
             ),
             "use separate storage for each node, select only one of these nodes with spec.slaves.nodeSelector, or set \

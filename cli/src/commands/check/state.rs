@@ -315,7 +315,7 @@ mod tests {
         let two = json!({"mesos": leader("master-0"), "marathon": leader("marathon-1")});
         for (found, has_members, expected) in [
             (&two, false, "✓ the leaders are master-0, marathon-1"),
-            (&two, true, "✗ no ZooKeeper member leads"),
+            (&two, true, "✗ there is no leading ZooKeeper member"),
             (
                 &json!({}),
                 false,

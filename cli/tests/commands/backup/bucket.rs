@@ -131,7 +131,7 @@ async fn what_is_wrong_with_a_bucket_has_a_remedy_and_leaves_no_archive() {
         (
             ["backup", url],
             &[("AWS_ACCESS_KEY_ID", "a\nb")],
-            "AWS_ACCESS_KEY_ID has a space",
+            "AWS_ACCESS_KEY_ID contains a space",
         ),
         (["restore", url], &[], "has no such object"),
     ] {

@@ -17,7 +17,7 @@ const MAX_GUARD_KIB: u64 = 10 * 1024;
 fn a_leader_without_a_guard_is_replaced_before_its_session_ends() -> Result {
     check_failover("guard_dies_too", async |cloud, name| {
         let count_withdrawals =
-            async || operator::count_log_lines(&cloud.cluster, "its candidacy is withdrawn", name).await;
+            async || operator::count_log_lines(&cloud.cluster, "withdrew the candidacy", name).await;
         let before = count_withdrawals().await?;
         let pod = cloud.pod_api().get(name).await?;
         node::signal_container(&node::container_id(&pod, "guard")?, "SIGSTOP").await?;

@@ -177,7 +177,7 @@ mod tests {
         let cloud = valid_cloud(json!({}));
         let mark = "annotate PersistentVolumeClaim disk with mesoscloud.io/left-over=true";
         let unmark = "remove the annotation mesoscloud.io/left-over from PersistentVolumeClaim disk";
-        let delete = "delete PersistentVolumeClaim disk, which a former member has left";
+        let delete = "delete PersistentVolumeClaim disk, which a former member has left behind";
         let own = "change PersistentVolumeClaim disk";
         // What the disk is like; what is done if it is a current member's, and a former one's.
         let table = [
