@@ -1,4 +1,4 @@
-# An app that Marathon keeps running, written as Marathon's API takes it: docs/apps.md.
+# An app that Marathon keeps running, in the format of Marathon's API. See docs/apps.md.
 apiVersion: mesoscloud.io/v1alpha1
 kind: MarathonApp
 metadata:

@@ -1,5 +1,5 @@
 # A whole cloud on a kind cluster of your own machine, as `make up` creates it: its proxies are published at ports of the node, which
-# kind-config.yaml leads to 127.0.0.1:5050, :8080, :2181 and :8880. Everyone who can reach these ports is root on the node.
+# kind-config.yaml maps to 127.0.0.1:5050, :8080, :2181 and :8880. Everyone who can reach these ports is root on the node.
 apiVersion: v1
 kind: Namespace
 metadata:

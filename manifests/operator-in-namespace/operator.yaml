@@ -358,12 +358,24 @@ spec:
     # Kubernetes' garbage collector changes the metadata of a cloud that is being deleted.
     - name: other-pods
       expression: "oldObject == null || object.spec != oldObject.spec"
+  variables:
+    - name: env
+      expression: "has(object.spec.app) && has(object.spec.app.env) && object.spec.app.env != null ? object.spec.app.env : {}"
+    # Longer lists could exceed CEL's cost limit, and are left to Marathon.
+    - name: invalidVariables
+      expression: >-
+        size(variables.env) > 2000 ? [] : variables.env.filter(name, [variables.env[name]].all(value, type(value) != string &&
+        !(type(value) == map && size(value) == 1 && has(value.secret) && type(value.secret) == string)))
   validations:
     - expression: >-
         ['pods', 'services'].all(resource,
         authorizer.group('').resource(resource).namespace(request.namespace).check('create').allowed())
       message: >-
         only users who may create pods and services in this namespace themselves may create or change MesosClouds and MarathonApps
+    # The CRD cannot check a value that has one of two types.
+    - expression: size(variables.invalidVariables) == 0
+      messageExpression: >-
+        'spec.app.env.' + string(variables.invalidVariables[0]) + ' must be a string or {secret: NAME}: put numbers and booleans in quotes'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -3,7 +3,9 @@
 
 mod leaving;
 mod migrating;
+mod reader;
 mod soak;
+mod tutorial;
 
 use std::process::Stdio;
 use std::time::Duration;

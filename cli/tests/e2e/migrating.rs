@@ -1,25 +1,25 @@
 //! Types the commands of docs/migrating.md word for word: an estate outside of the cluster gets proxies, and its app moves to the sample
 //! cloud, back, and there again; then it becomes a Deployment, and an app again. Its clients notice nothing.
 
-use std::fs::{read_to_string, write};
-use std::path::Path;
+use std::fs::read_to_string;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mesoscloud_crds::MarathonApp;
-use mesoscloud_e2e::command::{kubectl, run};
+use mesoscloud_e2e::command::kubectl;
 use mesoscloud_e2e::docker::{subnet, wait_until_task_is_stopped};
 use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
 use mesoscloud_e2e::node::load_image;
 use mesoscloud_e2e::requests::Requests;
 use mesoscloud_e2e::wait::{eventually, wait_for_object};
-use mesoscloud_e2e::{Cluster, Context as _, Result, SAMPLE_NAMESPACE, estate, operator, test};
+use mesoscloud_e2e::{Cluster, Result, SAMPLE_NAMESPACE, estate, operator, test};
 use serde_json::json;
-use tempfile::TempDir;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
+
+use crate::reader::Reader;
 
 const PAGE: &str = include_str!("../../../docs/migrating.md");
 /// What the page calls the namespace of the estate, and its app.
@@ -42,10 +42,10 @@ fn an_estate_moves_in_as_the_manual_says() -> Result {
         let first = outside.wait_for_healthy_task(ID, None).await?;
         let clients = Clients::start(first.address());
         fixture.defer(remove(fixture.cluster.clone()));
-        let reader = Reader::new().await?;
+        let reader = Reader::new(&PAGE.replace(NETWORK, &subnet().await?)).await?;
 
         reader.types("## 1.").await?;
-        reader.types("name your ZooKeepers").await?;
+        reader.types("lists your ZooKeeper servers").await?;
         reader.types("## 2.").await?;
         let declared = fixture.cluster.api::<MarathonApp>(NAMESPACE);
         let timeout = Duration::from_secs(60);
@@ -54,7 +54,7 @@ fn an_estate_moves_in_as_the_manual_says() -> Result {
         })
         .await?;
         assert_eq!(outside.wait_for_healthy_task(ID, None).await?.id, first.id);
-        let committed = read_to_string(reader.0.path().join("apps.yaml"))?;
+        let committed = read_to_string(reader.file("apps.yaml"))?;
         assert!(
             committed.contains(ID) && !committed.contains("sesame"),
             "{committed}"
@@ -104,40 +104,6 @@ async fn remove(cluster: Cluster) -> Result {
     let done = kubectl(&objects.split(' ').collect::<Vec<_>>(), "").await?;
     assert!(done.status.success(), "{done:?}");
     operator::set_external_networks(&cluster, "").await
-}
-
-/// Somebody who follows the page in an empty folder.
-struct Reader(TempDir);
-
-impl Reader {
-    async fn new() -> Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let kubeconfig = kubectl(&["config", "view", "--minify", "--flatten"], "").await?;
-        write(folder.path().join("kubeconfig"), kubeconfig.stdout)?;
-        Ok(Self(folder))
-    }
-
-    /// Types the first commands after these words. Returns what they print.
-    async fn types(&self, words: &str) -> Result<String> {
-        let (_, text) = PAGE.split_once(words).context(words)?;
-        let (_, text) = text.split_once("```console\n").context(words)?;
-        let (commands, _) = text.split_once("```").context(words)?;
-        let commands = commands
-            .lines()
-            .map(|line| line.strip_prefix("$ ").unwrap_or(line));
-        let commands = commands
-            .collect::<Vec<_>>()
-            .join("\n")
-            .replace(NETWORK, &subnet().await?);
-        // kubectl finds its plugins there.
-        let program = Path::new(env!("CARGO_BIN_EXE_kubectl-mesos"));
-        let programs = program.parent().context("it is in a folder")?.display();
-        let script = format!(
-            "cd '{}'\nexport KUBECONFIG=kubeconfig PATH=\"{programs}:$PATH\"\n{commands}",
-            self.0.path().display()
-        );
-        run("bash", &["-euxo", "pipefail", "-c", &script], "").await
-    }
 }
 
 /// Clients of the app, and the load balancer that leads them to it.

@@ -113,7 +113,7 @@ fn marathon_is_set_back_passwords_change_and_the_cloud_goes() -> Result {
     test("emergency_settings", async |fixture| {
         let settings = json!({
             "marathon": {"replicas": 2},
-            "proxies": {"users": {"name": "people"}, "certificate": {"name": "estate-tls"}},
+            "proxies": {"users": {"name": "people"}, "certificate": {"name": "cloud-tls"}},
         });
         let estate = Estate::start(fixture, settings).await?;
         let cloud = &estate.cloud;
@@ -223,7 +223,7 @@ impl Estate {
         for (name, type_, data) in [
             ("people", "Opaque", json!({"ann": "OLD-PASSWORD"})),
             (
-                "estate-tls",
+                "cloud-tls",
                 "kubernetes.io/tls",
                 json!({"tls.crt": file("tls.crt")?, "tls.key": file("tls.key")?}),
             ),
