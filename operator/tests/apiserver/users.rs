@@ -77,7 +77,7 @@ async fn a_variable_is_a_string_or_a_reference_to_a_secret() {
     let apps = Api::<MarathonApp>::namespaced(admin, "variable-types");
     let stored = async |env: &Value| {
         let app = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp",
+            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "db"},
             "spec": {"cloudRef": {"name": "blue"}, "app": {"id": "/db", "env": env}},
         });
         let params = PatchParams::apply("test").dry_run();

@@ -43,7 +43,7 @@ fn a_containers_file_outlives_its_task_and_its_slaves_pod() -> Result {
         let apps = fixture.cluster.api::<MarathonApp>(&cloud.namespace);
         let declare = async |app: &Value| {
             let spec = json!({"cloudRef": {"name": cloud.name}, "app": app});
-            let object = json!({"apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "spec": spec});
+            let object = json!({"apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "db"}, "spec": spec});
             apps.patch("db", &PatchParams::apply("test"), &Patch::Apply(object))
                 .await
         };
