@@ -24,7 +24,7 @@ pub fn documents(text: &str) -> Result<Vec<Value>, Error> {
     parse(text)
 }
 
-/// Like [`documents`], but a number that JSON would write differently, such as `1.10`, is returned as a string.
+/// Like [`documents`], but a value that JSON would write differently, such as `1.10` or `True`, is returned as a string.
 pub fn documents_as_written(text: &str) -> Result<Vec<Value>, Error> {
     // The parser counts bytes after the byte order mark.
     let text = text.trim_start_matches('\u{feff}');
@@ -81,9 +81,11 @@ fn as_written(node: Spanned<Node>, text: &str) -> Value {
             text.get(usize::try_from(start).ok()?..usize::try_from(start + length).ok()?)
         });
     match node.value {
-        Node::Scalar(Value::Number(number)) => {
-            let unusual = written.filter(|written| *written != number.to_string());
-            unusual.map_or(Value::Number(number), Value::from)
+        Node::Scalar(value @ (Value::Number(_) | Value::Bool(_))) => {
+            let usual = value.to_string();
+            written
+                .filter(|written| *written != usual)
+                .map_or(value, Value::from)
         }
         // The parser's names for numbers that are not finite, such as the short hash 12345e999.
         Node::Scalar(Value::String(name)) if [".inf", "-.inf", ".nan"].contains(&name.as_str()) => {
@@ -169,7 +171,8 @@ mod tests {
             ("1_000", json!("1_000"), json!("1_000")),
             ("12345e999", json!(".inf"), json!("12345e999")),
             ("on", json!("on"), json!("on")),
-            ("True", json!(true), json!(true)),
+            ("true", json!(true), json!(true)),
+            ("True", json!(true), json!("True")),
             ("'1.10'", json!("1.10"), json!("1.10")),
             ("!!str 7", json!("7"), json!("7")),
             ("~", json!(null), json!(null)),

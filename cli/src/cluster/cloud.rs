@@ -35,7 +35,7 @@ pub struct Selection {
     /// Namespace of the cloud. Default: the namespace of the context.
     #[arg(short, long, global = true)]
     pub namespace: Option<String>,
-    /// Context of the kubeconfig. Default: the current one.
+    /// The kubeconfig context to use. Default: the current one.
     #[arg(long, global = true)]
     pub context: Option<String>,
     /// The kubeconfig. Default: the files in KUBECONFIG, or else ~/.kube/config.

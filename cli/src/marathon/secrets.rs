@@ -64,7 +64,7 @@ pub struct Secrets {
     /// Writes the Secrets to this new file instead of standard output, so that you can commit the rest.
     #[arg(long, value_name = "FILE")]
     secrets: Option<PathBuf>,
-    /// Leaves variables that look like passwords in the apps, instead of moving them into Secrets.
+    /// Does not move variables that look like passwords into Secrets.
     #[arg(long, conflicts_with = "secrets")]
     plain_secrets: bool,
 }

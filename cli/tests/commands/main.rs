@@ -13,6 +13,7 @@ mod drain;
 mod files;
 mod logs;
 mod manifests;
+mod meaning;
 mod page;
 mod report;
 mod snapshots;

@@ -136,7 +136,7 @@ async fn marathon_apps_among_other_files_are_read_or_named() {
             CONVERT,
             &[
                 "hello:1",
-                "apps/app.yaml: the MarathonApp of /hello, because apps/hello.json has the same app",
+                "apps/app.yaml: the MarathonApp of /hello, because apps/hello.json defines the same id",
             ],
         ),
         (

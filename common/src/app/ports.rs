@@ -147,12 +147,10 @@ pub struct Port {
     pub service: u64,
     /// The port at which marathon-lb serves it, unless Marathon has yet to choose one.
     pub balanced: Option<u64>,
-    /// The ports of its virtual addresses.
-    pub virtual_ports: Vec<u64>,
     /// `TCP`, `UDP` or both.
     pub protocols: Vec<&'static str>,
-    /// The hosts of its virtual addresses, such as `/shop/db` or `10.0.0.7`.
-    pub virtual_hosts: Vec<String>,
+    /// Its virtual addresses. Their hosts are like `/shop/db` or `10.0.0.7`.
+    pub virtual_addresses: Vec<(String, Option<u64>)>,
 }
 
 impl PortFields {
@@ -202,20 +200,36 @@ impl PortFields {
 
     /// All ports of the app as they are on Kubernetes, in Marathon's order.
     pub fn ports(&self) -> Vec<Port> {
-        let (mut ports, mut taken) = (Vec::new(), BTreeSet::new());
-        let mut choice = FIRST_CHOICE;
-        for (index, declared) in self.declared().enumerate() {
+        let port = |index, declared, choice| {
+            let balanced = self.balancer_label(index, "PORT").and_then(valid_port);
+            Port::new(declared, balanced, choice)
+        };
+        let declared = || self.declared().enumerate();
+        let fixed = declared().flat_map(|(index, declared)| port(index, declared, 0).known);
+        let mut taken: BTreeSet<_> = fixed.collect();
+        let (mut ports, mut choice, mut targets) = (Vec::new(), FIRST_CHOICE, BTreeMap::new());
+        for (index, declared) in declared() {
             while taken.contains(&choice) {
                 choice += 1;
             }
-            let mut port = Port::new(declared, choice);
-            let balanced = self.balancer_label(index, "PORT");
-            if let Some(balanced) = balanced.and_then(valid_port) {
-                port.service = balanced;
-                port.balanced = Some(balanced);
-                port.known.push(balanced);
-            }
-            taken.extend([port.container, port.service]);
+            let mut port = port(index, declared, choice);
+            // Virtual addresses with different hosts can have the same number, which a Service has only once.
+            let is_free = |number: &u64| {
+                let mut others = port
+                    .protocols
+                    .iter()
+                    .filter_map(|protocol| targets.get(&(*number, *protocol)));
+                others.all(|container| *container == port.container)
+            };
+            let preferred = [port.service].into_iter().chain(port.published());
+            let service = preferred.chain([port.container]).find(is_free).unwrap_or(choice);
+            port.service = service;
+            targets.extend(
+                port.protocols
+                    .iter()
+                    .map(|protocol| ((service, *protocol), port.container)),
+            );
+            taken.extend([port.container, service]);
             ports.push(port);
         }
         // An app that defines no ports gets one from Marathon, which newer versions call by this name. An empty list means none.
@@ -224,37 +238,41 @@ impl PortFields {
                 name: Some("default".to_owned()),
                 ..Declared::default()
             };
-            ports.push(Port::new(default, FIRST_CHOICE));
+            ports.push(Port::new(default, None, FIRST_CHOICE));
         }
         ports
     }
 }
 
 impl Port {
-    /// If Marathon chooses the number, the app listens on $PORT0, which is set to `choice`.
-    fn new(declared: Declared, choice: u64) -> Self {
-        let virtual_addresses = declared.labels.iter().filter(|(name, _)| name.starts_with(VIP));
-        let virtual_addresses = virtual_addresses.filter_map(|(_, label)| virtual_address(label));
-        let virtual_hosts = virtual_addresses
-            .clone()
-            .map(|(host, _)| host.to_owned())
+    /// `balanced` is the number in marathon-lb's label. If Marathon chooses the number, the app listens on $PORT0, which is set to `choice`.
+    fn new(declared: Declared, balanced: Option<u64>, choice: u64) -> Self {
+        let labels = declared.labels.iter().filter(|(name, _)| name.starts_with(VIP));
+        let virtual_addresses = labels.filter_map(|(_, label)| virtual_address(label));
+        let virtual_addresses: Vec<_> = virtual_addresses
+            .map(|(host, port)| (host.to_owned(), port))
             .collect();
-        let virtual_ports: Vec<_> = virtual_addresses.filter_map(|(_, port)| port).collect();
+        let mut virtual_ports = virtual_addresses.iter().filter_map(|(_, port)| *port);
         let service = declared.service_port();
         let container = fixed(declared.container_port).or(service).unwrap_or(choice);
         let node = fixed(declared.host_port);
-        let known = [Some(container), service, node].into_iter().flatten();
+        let known = [Some(container), service, node, balanced].into_iter().flatten();
         Self {
             container,
             node,
-            known: known.chain(virtual_ports.iter().copied()).collect(),
-            service: virtual_ports.first().copied().or(service).unwrap_or(container),
-            balanced: service,
-            virtual_ports,
+            known: known.chain(virtual_ports.clone()).collect(),
+            service: balanced.or(virtual_ports.next()).or(service).unwrap_or(container),
+            balanced: balanced.or(service),
             protocols: declared.protocols(),
             name: declared.name,
-            virtual_hosts,
+            virtual_addresses,
         }
+    }
+
+    /// The numbers at which clients reached it through the load balancer or a virtual address.
+    pub fn published(&self) -> impl Iterator<Item = u64> {
+        let virtual_ports = self.virtual_addresses.iter().filter_map(|(_, port)| *port);
+        self.balanced.into_iter().chain(virtual_ports)
     }
 }
 
@@ -301,6 +319,7 @@ mod tests {
                 json!({"ports": ["$PORT"], "container": "docker"}),
                 vec![(10000, 10000)],
             ),
+            (json!({"ports": [0, 10000]}), vec![(10001, 10001), (10000, 10000)]),
             (json!({"portDefinitions": []}), vec![]),
             (json!({"ipAddress": {}}), vec![]),
         ] {

@@ -21,6 +21,8 @@ pub struct ServicePort {
     pub port: u64,
     /// Where the app listens when it is a Deployment.
     pub container: u64,
+    /// The service port that the app asks for, unless it lets Marathon choose.
+    pub balanced: Option<u64>,
     /// `TCP` or `UDP`.
     pub protocol: &'static str,
 }
@@ -32,10 +34,10 @@ pub fn service_ports(ports: &[Port]) -> Vec<ServicePort> {
         .iter()
         .enumerate()
         .map(|(index, port)| (index, port.service));
-    let further = ports.iter().enumerate().flat_map(|(index, port)| {
-        let numbers = port.balanced.iter().chain(&port.virtual_ports);
-        numbers.map(move |number| (index, *number))
-    });
+    let further = ports
+        .iter()
+        .enumerate()
+        .flat_map(|(index, port)| port.published().map(move |number| (index, number)));
     let (mut all, mut taken) = (Vec::new(), BTreeSet::new());
     for (index, number) in main.chain(further) {
         let port = &ports[index];
@@ -52,6 +54,7 @@ pub fn service_ports(ports: &[Port]) -> Vec<ServicePort> {
                 index,
                 port: number,
                 container: port.container,
+                balanced: port.balanced,
                 protocol,
             });
         }
@@ -79,6 +82,31 @@ mod tests {
 
     use super::*;
     use crate::app::ports::PortFields;
+
+    #[test]
+    fn no_combination_of_numbers_loses_a_port_or_routes_it_to_another() {
+        let numbers = [0, 80, 10000];
+        let mappings = (0..27).map(|case| {
+            let [container, service, vip] = [1, 3, 9].map(|digit| numbers[case / digit % 3]);
+            json!({"containerPort": container, "servicePort": service, "labels": {"VIP_0": format!("/a:{vip}")}})
+        });
+        let mappings: Vec<_> = mappings.collect();
+        for case in 0..27 * 27 * 27 {
+            let chosen = [1, 27, 27 * 27].map(|digit| &mappings[case / digit % 27]);
+            let app = json!({"container": {"portMappings": chosen}});
+            let ports = PortFields::of(&app).ports();
+            let service = service_ports(&ports);
+            for port in &ports {
+                let routed = service.iter().find(|routed| routed.port == port.service);
+                assert_eq!(
+                    routed.map(|routed| routed.container),
+                    Some(port.container),
+                    "{app}"
+                );
+                assert!(port.service > 0 && port.container > 0, "{app}");
+            }
+        }
+    }
 
     #[test]
     fn a_service_has_every_valid_number_under_which_clients_knew_a_port() {

@@ -30,7 +30,7 @@ pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut
                 }
                 spread.push(rule);
             }
-            (Operator::Cluster | Operator::Is, Some(value)) => {
+            (Operator::Cluster | Operator::Is, Some(value)) if is_label_value(value) => {
                 pod["nodeSelector"][key] = json!(value);
                 slaves = Some(value);
             }
@@ -40,6 +40,12 @@ pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut
                 let operator = if operator == Operator::Like { "In" } else { "NotIn" };
                 nodes.push(json!({"key": key, "operator": operator, "values": alternatives(pattern)}));
                 slaves = Some(pattern);
+                if pattern.contains('.') && key != "kubernetes.io/hostname" {
+                    remarks.push(format!(
+                        "a dot in the constraint {} now matches only a dot",
+                        json!(constraint)
+                    ));
+                }
             }
             _ => {
                 remarks.push(format!(
@@ -78,8 +84,13 @@ pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut
 
 /// The values that a pattern matches, if it is a plain list such as `a|b`. Dots, as in host names, are taken literally.
 fn alternatives(pattern: &str) -> Option<Vec<&str>> {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    let is_plain = |value: &&str| !value.is_empty() && value.chars().all(is_allowed);
     let values: Vec<_> = pattern.trim_matches(['^', '$', '(', ')']).split('|').collect();
-    values.iter().all(is_plain).then_some(values)
+    values.iter().copied().all(is_label_value).then_some(values)
+}
+
+/// Whether a node's label can have this value.
+fn is_label_value(value: &str) -> bool {
+    let is_end = |c: char| c.is_ascii_alphanumeric();
+    let is_allowed = |c| is_end(c) || "-_.".contains(c);
+    value.len() <= 63 && value.starts_with(is_end) && value.ends_with(is_end) && value.chars().all(is_allowed)
 }

@@ -47,7 +47,7 @@ pub struct Convert {
     #[command(flatten)]
     secrets: Secrets,
     /// Writes a file for each app to this directory, instead of standard output. Environments with their own versions of the same apps,
-    /// such as production and staging, each get a subdirectory, here and below --secrets.
+    /// such as production and staging, each get a subdirectory. With this option, --secrets names a directory with the same layout.
     #[arg(long, value_name = "DIRECTORY")]
     to: Option<PathBuf>,
 }

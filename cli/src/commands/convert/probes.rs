@@ -30,9 +30,13 @@ pub fn set_probes(container: &mut Value, app: &App, ports: &[Port], remarks: &mu
     let mut probe = match (check.protocol, checked_port(check, app, ports)) {
         (CheckProtocol::Command, _) => {
             let command = check.command.as_ref().map_or("", |command| &command.value);
+            if command.trim().is_empty() {
+                remarks.push("its health check is left out, because it has no command".to_owned());
+                return;
+            }
             json!({"exec": {"command": ["/bin/sh", "-c", unexpanded(&as_docker_runs(command, app))]}})
         }
-        (_, None) => {
+        (_, None | Some(0)) => {
             remarks.push(match check.port {
                 None => "its health check is left out, because the app does not define the port".to_owned(),
                 Some(port) => format!("its health check is left out, because it uses port {port} of the node, which is not one of the \
@@ -49,11 +53,21 @@ pub fn set_probes(container: &mut Value, app: &App, ports: &[Port], remarks: &mu
     probe["timeoutSeconds"] = json!(check.timeout_seconds.max(1));
     probe["failureThreshold"] = json!(1);
     container["readinessProbe"] = probe.clone();
+    // Mesos waits before its first check, and the grace period runs meanwhile.
+    let delay = if check.is_made_by_marathon() {
+        0
+    } else {
+        check.delay_seconds
+    };
+    if delay > HealthCheck::default().delay_seconds {
+        container["readinessProbe"]["initialDelaySeconds"] = json!(delay);
+    }
     let failures = u64::from(check.max_consecutive_failures);
     if failures > 0 {
         probe["failureThreshold"] = json!(failures);
         container["livenessProbe"] = probe.clone();
-        probe["failureThreshold"] = json!(check.grace_period_seconds.max(1).div_ceil(interval) + failures);
+        let startup = check.grace_period_seconds.max(delay).max(1);
+        probe["failureThreshold"] = json!(startup.div_ceil(interval) + failures);
         container["startupProbe"] = probe;
     }
 }

@@ -1,6 +1,9 @@
 //! Names everything that has no equivalent in Kubernetes, or another meaning.
 
+use std::collections::BTreeSet;
+
 use mesoscloud_common::app::ports::{VIP, valid_port, virtual_address};
+use mesoscloud_common::app::service::service_ports;
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::definition::UnreachableStrategy;
 use serde_json::{Value, json};
@@ -45,6 +48,10 @@ pub fn on_fields(app: &App) -> Vec<String> {
             "readinessChecks are left out: add them to the readinessProbe",
         ),
         (app.resource_limits.is_some(), &on_limits),
+        (
+            app.cmd.is_some() && !app.args.is_empty(),
+            "args are left out, because it also has a cmd",
+        ),
         (
             app.unreachable_strategy != UnreachableStrategy::default(),
             "unreachableStrategy is left out: use tolerations to set how long pods stay on a lost node",
@@ -101,6 +108,8 @@ pub fn on_ports(workload: &Workload) -> Vec<String> {
             listed(&node_ports)
         ));
     }
+    let routes = service_ports(&workload.ports).into_iter();
+    let routes: BTreeSet<_> = routes.map(|route| (route.port, route.container)).collect();
     for (index, (declared, port)) in workload.declared_ports.iter().zip(&workload.ports).enumerate() {
         let invalid = |name: &str, value: &Value| {
             format!(
@@ -120,6 +129,15 @@ pub fn on_ports(workload: &Workload) -> Vec<String> {
         let name = format!("HAPROXY_{index}_PORT");
         let value = app.labels.get(&name).filter(|value| valid_port(value).is_none());
         remarks.extend(value.map(|value| invalid(&name, &json!(value))));
+        for number in port
+            .published()
+            .filter(|number| !routes.contains(&(*number, port.container)))
+        {
+            remarks.push(format!(
+                "two of its ports had the number {number}: clients of container port {} must now use port {} of its Service",
+                port.container, port.service
+            ));
+        }
     }
     remarks
 }

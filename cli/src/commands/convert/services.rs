@@ -9,11 +9,15 @@ use crate::marathon::addresses::{Found, replace};
 
 /// What DC/OS calls the addresses of tasks.
 const TASKS: [&str; 3] = ["containerip", "agentip", "autoip"];
+/// The prefix of the load balancer's host names.
+const LOAD_BALANCER: &str = "marathon-lb";
 
 /// The Services of all apps, by the names of the apps in the old estate.
 #[derive(Default)]
 pub struct Services {
     hosts: BTreeMap<String, usize>,
+    /// The Service and its port for each virtual address, and for each port of the load balancer.
+    addresses: BTreeMap<(String, u64), (usize, u64)>,
     all: Vec<Service>,
 }
 
@@ -39,15 +43,21 @@ impl Services {
         ];
         hosts
             .extend(TASKS.map(|kind| format!("{}.marathon.{kind}.dcos.thisdcos.directory", parts.join("-"))));
-        for host in workload.ports.iter().flat_map(|port| &port.virtual_hosts) {
-            let is_address = host.chars().all(|c| c.is_ascii_digit() || c == '.');
-            hosts.push(if is_address {
-                host.clone()
-            } else {
-                format!("{}.marathon.l4lb.thisdcos.directory", host.replace('/', ""))
-            });
-        }
         let index = self.all.len();
+        for port in &workload.ports {
+            let named = port
+                .virtual_addresses
+                .iter()
+                .map(|(host, number)| (virtual_host(host), *number));
+            hosts.extend(named.clone().map(|(host, _)| host));
+            for (host, number) in named.chain([(LOAD_BALANCER.to_owned(), port.balanced)]) {
+                if let Some(number) = number {
+                    self.addresses
+                        .entry((host, number))
+                        .or_insert((index, port.service));
+                }
+            }
+        }
         // The names of two apps can be the same. The first one counts, as the order is the same each time.
         for host in hosts {
             self.hosts.entry(host).or_insert(index);
@@ -64,24 +74,24 @@ impl Services {
 
     /// The Service behind an address, and its port if the address has one.
     fn find(&self, host: &str, port: Option<u64>) -> Option<(&Service, Option<u64>)> {
-        let leads = |service: &Service| {
-            let mut ports = service.ports.iter();
-            let found = ports.find(|(_, others)| port.is_some_and(|port| others.contains(&port)));
-            found.map(|(number, _)| *number)
-        };
         // The load balancer knows each app by its service port.
-        if host.starts_with("marathon-lb") {
-            return self
-                .all
-                .iter()
-                .find_map(|service| Some((service, Some(leads(service)?))));
+        let is_balancer = host.starts_with(LOAD_BALANCER);
+        let host = if is_balancer { LOAD_BALANCER } else { host };
+        if let Some((index, number)) = port.and_then(|port| self.addresses.get(&(host.to_owned(), port))) {
+            return Some((&self.all[*index], Some(*number)));
         }
         let service = &self.all[*self.hosts.get(host)?];
         match (port, &service.ports[..]) {
-            (None, [_, ..]) => Some((service, None)),
+            (_, []) => None,
+            (None, _) => Some((service, None)),
             // Marathon may have chosen the node's port.
             (Some(_), [(only, _)]) => Some((service, Some(*only))),
-            _ => Some((service, Some(leads(service)?))),
+            (Some(port), ports) => {
+                let mut matching = ports.iter().filter(|(_, known)| known.contains(&port));
+                let (number, _) = matching.next()?;
+                let is_unambiguous = matching.all(|(other, _)| other == number);
+                is_unambiguous.then_some((service, Some(*number)))
+            }
         }
     }
 
@@ -124,6 +134,14 @@ impl Services {
     }
 }
 
+/// The host name, or the IP address, at which DC/OS serves a virtual address with this host.
+fn virtual_host(host: &str) -> String {
+    if host.chars().all(|c| c.is_ascii_digit() || c == '.') {
+        return host.to_owned();
+    }
+    format!("{}.marathon.l4lb.thisdcos.directory", host.replace('/', ""))
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -150,7 +168,17 @@ mod tests {
             true,
         );
         services.add(&app("/old", json!([{"containerPort": 80}])), "old", false);
+        let overlapping = json!([
+            {"containerPort": 81, "hostPort": 82, "servicePort": 90, "labels": {"VIP_0": "/api:81"}},
+            {"containerPort": 82, "labels": {"VIP_0": "/admin:81"}},
+        ]);
+        services.add(&app("/api", overlapping), "api", true);
         for (address, expected) in [
+            ("marathon-lb.marathon.mesos:90", "api:81"),
+            ("marathon-lb.marathon.mesos:80", "marathon-lb.marathon.mesos:80"),
+            ("api.marathon.l4lb.thisdcos.directory:81", "api:81"),
+            ("admin.marathon.l4lb.thisdcos.directory:81", "api:82"),
+            ("api.marathon.mesos:82", "api.marathon.mesos:82"),
             ("db.shop.marathon.mesos:31432", "shop-db:5433"),
             ("db.shop.marathon.mesos", "shop-db"),
             ("shopdb.marathon.l4lb.thisdcos.directory:5433", "shop-db:5433"),

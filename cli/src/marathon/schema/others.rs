@@ -37,7 +37,10 @@ const RESIDENCY: Kind = Object(
     &[],
     &[
         ("relaunchEscalationTimeoutSeconds", COUNT),
-        ("taskLostBehavior", String),
+        (
+            "taskLostBehavior",
+            Enum(&["WAIT_FOREVER", "RELAUNCH_AFTER_TIMEOUT"]),
+        ),
     ],
 );
 
@@ -203,7 +206,10 @@ pub static POD: Kind = Object(
         ("containers", List(&CONTAINER)),
         ("volumes", List(&VOLUME)),
         ("networks", List(&NETWORK)),
-        ("scaling", Object(&[], &[("kind", String), ("instances", COUNT)])),
+        (
+            "scaling",
+            Object(&[], &[("kind", Enum(&["fixed"])), ("instances", COUNT)]),
+        ),
         ("scheduling", SCHEDULING),
         ("executorResources", RESOURCES),
     ],

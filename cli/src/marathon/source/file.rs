@@ -198,7 +198,7 @@ fn remove_exported(files: &mut [File]) -> Vec<String> {
             let original = plain.get(app.id()).filter(|_| app.declared.is_some());
             messages.extend(original.map(|original| {
                 format!(
-                    "{}: the MarathonApp of {}, because {} has the same app",
+                    "{}: the MarathonApp of {}, because {} defines the same id: remove it there to use the MarathonApp",
                     path.display(),
                     app.id(),
                     original.display()

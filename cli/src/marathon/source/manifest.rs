@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::marathon::apps::App;
 use crate::marathon::schema;
-use crate::output::json::remove_null;
+use crate::output::json::{fields, remove_null};
 
 /// What a command does with the MarathonApps in files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +35,31 @@ pub fn read(mut manifest: Value) -> Result<App, String> {
     schema::read(app).map_err(|error| invalid(format!("spec.app.{error}")))?;
     app["id"] = json!(resolve("/", app["id"].as_str().unwrap_or_default()));
     let shown = app.clone();
-    let declared = serde_json::from_value::<MarathonApp>(manifest);
-    let declared = Some(declared.map_err(|error| invalid(error.to_string()))?);
-    Ok(App { shown, declared })
+    let declared: MarathonApp =
+        serde_path_to_error::deserialize(&manifest).map_err(|error| invalid(error.to_string()))?;
+    if let Some(field) = unknown_field("spec", &manifest["spec"], &json!(declared.spec)) {
+        return Err(invalid(format!(
+            "{field} is not a known field: check its spelling and indentation"
+        )));
+    }
+    Ok(App {
+        shown,
+        declared: Some(declared),
+    })
+}
+
+/// The path of a field that is `given`, but is missing from what was `parsed`.
+fn unknown_field(path: &str, given: &Value, parsed: &Value) -> Option<String> {
+    match given {
+        // An empty list is not serialised.
+        Value::Array(items) if items.is_empty() => None,
+        Value::Null => None,
+        _ if parsed.is_null() => Some(path.to_owned()),
+        Value::Array(items) => {
+            let mut items = items.iter().enumerate();
+            items.find_map(|(index, item)| unknown_field(&format!("{path}[{index}]"), item, &parsed[index]))
+        }
+        _ => fields(given)
+            .find_map(|(name, value)| unknown_field(&format!("{path}.{name}"), value, &parsed[name])),
+    }
 }
