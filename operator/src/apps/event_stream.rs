@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -31,6 +32,7 @@ const LINE_BEGINNING: usize = 64;
 pub struct FollowedEvents {
     /// [`Marathon::identity`].
     pub of: (SocketAddr, u64),
+    last_change: watch::Receiver<Instant>,
     _task: JoinSet<()>,
 }
 
@@ -38,6 +40,11 @@ impl FollowedEvents {
     /// Calls `on_change` whenever this Marathon reports a change, and when its event stream ends.
     pub fn new(marathon: Marathon, on_change: impl Fn() + Send + Sync + 'static) -> Self {
         let of = marathon.identity();
+        let (changes, last_change) = watch::channel(Instant::now());
+        let on_change = move || {
+            changes.send_replace(Instant::now());
+            on_change();
+        };
         let mut task = JoinSet::new();
         task.spawn(async move {
             loop {
@@ -48,7 +55,16 @@ impl FollowedEvents {
                 sleep(RETRY_INTERVAL).await;
             }
         });
-        Self { of, _task: task }
+        Self {
+            of,
+            last_change,
+            _task: task,
+        }
+    }
+
+    /// Whether Marathon has reported a change within this time.
+    pub fn has_changed_within(&self, time: Duration) -> bool {
+        self.last_change.borrow().elapsed() < time
     }
 }
 

@@ -115,6 +115,15 @@ struct State {
     timer: JoinSet<()>,
 }
 
+impl State {
+    /// The apps proxy gets Marathon's events at the same time as the operator, so its routes may not reflect the last change yet.
+    fn may_proxy_lag(&self) -> bool {
+        self.events
+            .as_ref()
+            .is_some_and(|events| events.has_changed_within(RETRY_INTERVAL))
+    }
+}
+
 /// Reconciles the apps of all clouds, or of the clouds in one namespace, until `shutdown` completes.
 pub async fn run(
     client: Client,
@@ -261,7 +270,7 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
     let is_waiting = is_waiting.inspect_err(
         |error| tracing::warn!(cloud = %object, %error, "the apps' Services are not as declared yet"),
     );
-    if is_waiting.unwrap_or(true) {
+    if is_waiting.unwrap_or(true) || has_proxy && state.may_proxy_lag() {
         let on_change = on_change.clone();
         state.timer.spawn(async move {
             sleep(RETRY_INTERVAL).await;

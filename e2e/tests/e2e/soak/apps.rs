@@ -99,8 +99,8 @@ fn a_thousand_apps_at_rest_cause_no_requests() -> Result {
             "the repair is not in the log"
         );
 
-        // First wait until Marathon's last events are processed.
-        tokio::time::sleep(Duration::from_secs(5)).await;
+        // First wait until Marathon's last events are processed, and the proxy's routes have been read once more.
+        tokio::time::sleep(Duration::from_secs(15)).await;
         let audit = AuditLog::from_now_on().await?;
         tokio::time::sleep(IDLE_TIME).await;
         let requests = audit.requests().await?;

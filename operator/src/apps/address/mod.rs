@@ -102,7 +102,7 @@ impl Addresses<'_> {
             result = result.and(services.give_up(live).await);
         }
         if let Some(routes) = &routes {
-            self.warn_of_others(routes, declared, warned).await;
+            is_waiting |= self.warn_of_others(routes, declared, warned).await;
         }
         result.map(|()| is_waiting)
     }
@@ -151,13 +151,13 @@ impl Addresses<'_> {
         Ok(address.is_some_and(|address| waits.contains(&address.condition.reason)) && !is_stalled)
     }
 
-    /// Apps without a MarathonApp have no conditions, so their problems become events of the cloud.
+    /// Apps without a MarathonApp have no conditions, so their problems become events of the cloud. Returns whether more may be left.
     async fn warn_of_others(
         &self,
         routes: &Routes,
         declared: &[Arc<MarathonApp>],
         warned: &mut BTreeSet<String>,
-    ) {
+    ) -> bool {
         let declared: BTreeSet<_> = declared.iter().map(|app| app.app_id()).collect();
         let others = routes.apps.iter().filter(|(id, _)| !declared.contains(*id));
         let (before, mut room) = (std::mem::take(warned), MOST_WARNINGS);
@@ -179,5 +179,6 @@ impl Addresses<'_> {
                 warned.insert(hash);
             }
         }
+        room == 0
     }
 }

@@ -66,14 +66,19 @@ impl Claims {
             claims.refusals.push(message);
         }
         for ((index, port), id) in ports.iter().enumerate().zip(ids(&ports)).take(MOST_PORTS) {
-            let enabled = app.fields.balancer_label(index, "ENABLED").map(str::to_lowercase);
-            let is_enabled = enabled.is_none_or(|text| ["true", "t", "yes", "y"].contains(&text.as_str()));
+            let is_enabled = claims.is_enabled(app, index);
             claims.has_disabled_port |= !is_enabled;
             if is_enabled && port.protocols().contains(&"TCP") {
                 claims.add_port(app, index, id, port);
             }
         }
-        if let Some(first) = claims.ports.first_mut() {
+        // If that port is disabled, the default host must not expose the next one, which may be for administrators.
+        let first_tcp = ports.iter().position(|port| port.protocols().contains(&"TCP"));
+        if let Some(first) = claims
+            .ports
+            .first_mut()
+            .filter(|port| Some(port.index) == first_tcp)
+        {
             let labels = app.id.rsplit('/').filter(|label| !label.is_empty());
             let name = labels.chain([domain]).collect::<Vec<_>>().join(".");
             first
@@ -86,17 +91,33 @@ impl Claims {
         claims
     }
 
+    /// As in marathon-lb, every word that does not mean "true" disables a port. A word that does not mean "false" either is reported.
+    fn is_enabled(&mut self, app: &ShownApp, index: usize) -> bool {
+        let value = app.fields.balancer_label(index, "ENABLED").unwrap_or("true");
+        match value.trim().to_lowercase().as_str() {
+            "true" | "t" | "yes" | "y" => true,
+            "false" | "f" | "no" | "n" => false,
+            _ => {
+                self.refuse_label(index, "ENABLED", value, "true or false");
+                false
+            }
+        }
+    }
+
+    fn refuse_label(&mut self, index: usize, setting: &str, value: &str, expected: &str) {
+        let value = quoted(value);
+        self.refusals.push(format!(
+            "the label HAPROXY_{index}_{setting} has {value}, which is not {expected}"
+        ));
+    }
+
     fn add_port(&mut self, app: &ShownApp, index: usize, id: String, port: &Declared) {
         let label = |setting| {
             let value = app.fields.balancer_label(index, setting).map(str::trim);
             value.filter(|value| !value.is_empty())
         };
-        let mut refuse = |setting: &str, value: &str, what: &str| {
-            let value = quoted(value);
-            self.refusals.push(format!(
-                "the label HAPROXY_{index}_{setting} has {value}, which is not {what}"
-            ));
-        };
+        let mut refuse =
+            |setting: &str, value: &str, what: &str| self.refuse_label(index, setting, value, what);
         let service_port = match label("PORT") {
             None => port.service_port().and_then(|port| u16::try_from(port).ok()),
             Some(text) => text.parse().ok().filter(|port| *port > 0).or_else(|| {
@@ -274,6 +295,22 @@ mod tests {
             let claims = claims(app.clone());
             let found = claims.ports.first().map(|port| (port.service_port, port.mode));
             assert_eq!(found, expected, "{app}");
+        }
+    }
+
+    #[test]
+    fn a_port_is_not_disabled_silently_and_no_other_gets_its_host() {
+        for (value, hosts, refusals) in [
+            (" True ", vec![1, 0], 0),
+            ("no", vec![0], 0),
+            ("1", vec![0], 1),
+            ("", vec![0], 1),
+        ] {
+            let claims = claims(
+                json!({"portDefinitions": [{"port": 80}, {"port": 81}], "labels": {"HAPROXY_0_ENABLED": value}}),
+            );
+            let found: Vec<_> = claims.ports.iter().map(|port| port.hosts.len()).collect();
+            assert_eq!((found, claims.refusals.len()), (hosts, refusals), "{value:?}");
         }
     }
 

@@ -48,6 +48,9 @@ impl Layout {
             let mut routes = AppRoutes::default();
             if claims.ports.is_empty() {
                 // It is listed, so that the operator does not wait for it.
+                routes
+                    .refusals
+                    .extend(claims.refusals.iter().take(MOST_REPORTED).cloned());
             } else if served < MOST_APPS && ports + claims.ports.len() <= MOST_PORTS {
                 (served, ports) = (served + 1, ports + claims.ports.len());
                 routes = layout.add(id, claims, &is_free);
@@ -103,6 +106,7 @@ impl Layout {
             }
         }
         routes.hosts.truncate(MOST_REPORTED);
+        routes.refusals.dedup();
         routes.refusals.truncate(MOST_REPORTED);
         routes
     }

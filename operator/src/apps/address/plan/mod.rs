@@ -196,7 +196,15 @@ impl Situation<'_> {
     /// The Service that leads to the proxy, which has no UDP.
     fn to_proxy(&self, ports: &[ServicePort]) -> Wanted {
         let ports = ports.iter().filter(|port| is_tcp(port)).map(|each| {
-            let listening = self.routes().and_then(|routes| routes.ports.get(&each.index));
+            let listening = self.routes().and_then(|routes| {
+                // The routes can be those of an earlier definition, in which the port had another index.
+                let is_requested = |port: &&u16| each.balanced == Some(u64::from(**port));
+                routes
+                    .ports
+                    .values()
+                    .find(is_requested)
+                    .or(routes.ports.get(&each.index))
+            });
             let target = listening.map_or(IntOrString::String(NOWHERE.to_owned()), |port| {
                 IntOrString::Int((*port).into())
             });

@@ -110,6 +110,22 @@ fn a_service_leads_only_to_a_port_that_its_app_has() {
 }
 
 #[test]
+fn a_service_port_keeps_its_target_while_the_proxy_has_another_order() {
+    let mut world = World::new();
+    world.app.spec.app["container"]["portMappings"] = json!([{"servicePort": 81}, {"servicePort": 80}]);
+    for ports in [[(0, 80), (1, 81)], [(0, 81), (1, 80)]] {
+        let served = AppRoutes {
+            ports: ports.into(),
+            ..routes(2)
+        };
+        assert_eq!(
+            world.step(Proxy::Serves(Some(&served)), None),
+            "Routed web-apps-proxy:81"
+        );
+    }
+}
+
+#[test]
 fn a_service_passes_only_to_a_target_that_is_ready() {
     use ServiceTarget::{Deployment, Marathon};
     let mut world = World::new();
