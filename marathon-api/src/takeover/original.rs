@@ -120,6 +120,14 @@ pub fn obstacles(responses: &Responses) -> Vec<Obstacle> {
 impl Original {
     /// Reads the responses, or names all [`obstacles`].
     pub fn read(responses: &Responses) -> Result<Self, Vec<Obstacle>> {
+        Self::read_with(responses, |_| Vec::new())
+    }
+
+    /// Like [`Self::read`], but also names the obstacles that `check` finds in the parts that can be read.
+    pub fn read_with(
+        responses: &Responses,
+        check: impl FnOnce(&Self) -> Vec<Obstacle>,
+    ) -> Result<Self, Vec<Obstacle>> {
         let (mut original, mut found) = (Self::default(), Vec::new());
         let info = parse(Responses::INFO, &responses.info).map_err(|obstacle| vec![obstacle])?;
         original.add_info(info, &mut found);
@@ -135,6 +143,7 @@ impl Original {
             Ok(deployments) => found.extend(deployments.iter().flat_map(Deployment::obstacles)),
             Err(obstacle) => found.push(obstacle),
         }
+        found.extend(check(&original));
         found.sort_by(|one, other| (one.is_transient, &one.app).cmp(&(other.is_transient, &other.app)));
         if found.is_empty() {
             Ok(original)

@@ -21,6 +21,7 @@ use super::scheduling::secrets::Secrets;
 use super::tasks::collection::Tasks;
 use super::tasks::reservation::{InstanceKey, Reservations};
 use super::tasks::task::{Task, TaskFailure};
+use super::tasks::unknown::UnknownTasks;
 
 /// The settings that matter for decisions.
 #[derive(Debug, Clone, Default)]
@@ -52,6 +53,7 @@ pub struct State {
     pub history: History,
     pub(super) service_ports: ServicePorts,
     pub tasks: Tasks,
+    pub(super) unknown_tasks: UnknownTasks,
     pub reservations: Reservations,
     /// Those with volumes that Mesos has offered, and of which there is no record.
     pub(super) unknown_reservations: BTreeSet<InstanceKey>,
@@ -108,6 +110,7 @@ impl State {
             history: History::default(),
             service_ports: ServicePorts::default(),
             tasks: Tasks::default(),
+            unknown_tasks: UnknownTasks::default(),
             reservations: Reservations::default(),
             unknown_reservations: BTreeSet::new(),
             secrets: Secrets::default(),

@@ -69,7 +69,8 @@ impl<'a> Survey<'a> {
             Some(framework) => self.check_principal(framework).await.err(),
             None => None,
         };
-        let original = match (Original::read(&responses), at_master) {
+        let read = Original::read_with(&responses, |original| setting_obstacles(self.settings, original));
+        let original = match (read, at_master) {
             (Ok(original), None) => original,
             (read, at_master) => {
                 let obstacles = at_master.into_iter().chain(read.err().into_iter().flatten());
@@ -77,10 +78,6 @@ impl<'a> Survey<'a> {
             }
         };
         drop(responses);
-        let obstacles = setting_obstacles(self.settings, &original);
-        if !obstacles.is_empty() {
-            return Err(Report::blocked(obstacles).into());
-        }
         let (role, stamp) = (original.role.clone(), Layout::of(original.version).stamp(nodes));
         let mut import = Import::new(original, stamp);
         let paths = import.missing_versions().into_iter();

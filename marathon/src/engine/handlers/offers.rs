@@ -211,6 +211,7 @@ impl State {
         } else {
             let share = candidate.supply.take(&seeker.demand, &mut self.random);
             let id = self.scheduled.get_mut(&app.id).and_then(Vec::pop);
+            let id = id.filter(|id| !self.unknown_tasks.has_instance_of(id));
             let id = id.unwrap_or_else(|| self.new_instance(app));
             self.launch(app, id, Vec::new(), share, candidate);
         }

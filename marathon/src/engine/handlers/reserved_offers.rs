@@ -157,7 +157,7 @@ impl State {
         let Ok(share) = share else {
             return;
         };
-        let task = reservation.next_task_id();
+        let task = reservation.next_task_id(self.unknown_tasks.last_attempt(&reservation.key));
         self.update_reservation(&reservation.key, |it| {
             (it.task, it.state, it.is_adopted) = (task.clone(), TaskState::Unknown, false);
         });
@@ -175,10 +175,12 @@ impl State {
             .record(&app.id, offers.map(|(it, _)| (&it.offer, reasons)), self.now);
     }
 
-    /// Whether the master has had the time to name tasks that are not known. Otherwise it is asked, and the app tries again.
+    /// Whether the master has had the time to name unknown tasks, and to offer their volumes. Otherwise the app tries again.
     pub(super) fn can_reserve(&mut self, app: &App) -> bool {
         match self.reconciled_at {
-            Some(at) if self.now.since(at) >= RECONCILIATION_TIME => return true,
+            Some(at) if self.now.since(at) >= RECONCILIATION_TIME && !self.awaits_unknown_volumes(app) => {
+                return true;
+            }
             Some(_) => {}
             // Not for the known tasks: it would report those as lost whose launches have not been sent yet.
             None => {

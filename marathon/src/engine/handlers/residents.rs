@@ -196,6 +196,13 @@ impl State {
         }
     }
 
+    /// Whether an unknown task may still occupy volumes that this app would adopt.
+    pub(super) fn awaits_unknown_volumes(&self, app: &App) -> bool {
+        let mut stopping = self.unknown_tasks.stopping(app, self.now);
+        app.is_resident()
+            && stopping.any(|key| self.reservations.get(key).is_none_or(|it| it.volumes.is_empty()))
+    }
+
     /// Has the volumes of a task destroyed, and its resources given back.
     pub(super) fn release_task(&mut self, task: &str) {
         if let Some(key) = self.reservation_of(task).map(|it| it.key.clone()) {
@@ -227,6 +234,7 @@ impl State {
 
     /// Stops waiting for reservations that have not appeared, and forgets those of which nothing more is expected.
     pub(super) fn expire_reservations(&mut self, registered_at: Timestamp) {
+        self.unknown_tasks.expire(self.now);
         let (now, mut overdue) = (self.now, BTreeMap::<&str, usize>::new());
         let (mut late, mut forgotten) = (Vec::new(), Vec::new());
         for it in self.reservations.values() {

@@ -42,9 +42,14 @@ impl State {
             (None, TaskState::Staging | TaskState::Starting | TaskState::Running) => {
                 tracing::warn!("killing the unknown task {}", status.task_id.value);
                 self.effects.calls.push(Call::Kill { kill: reference() });
+                self.unknown_tasks.record(&status.task_id.value, true, self.now);
                 self.note_unknown_task(&status.task_id.value);
             }
-            (None, _) => {}
+            (None, state) => {
+                let is_alive = state == TaskState::Killing;
+                self.unknown_tasks
+                    .record(&status.task_id.value, is_alive, self.now);
+            }
         }
         if let Some(uuid) = &status.uuid {
             self.effects

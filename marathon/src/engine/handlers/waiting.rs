@@ -74,7 +74,7 @@ impl State {
             let mut overdue = self
                 .reservations
                 .of(id)
-                .filter(|it| matches!(it.stage, Stage::Overdue(_)));
+                .filter(|it| matches!(it.stage, Stage::Overdue(_)) && !it.is_adopted);
             overdue.next().map(|it| {
                 format!(
                     "Mesos has not made a reservation on {} in time; its ACLs must allow reserve_resources and create_volumes for the \
@@ -83,7 +83,13 @@ impl State {
                 )
             })
         };
-        self.obstacle(self.present(id)?)
+        let app = self.present(id)?;
+        let for_unknown_task = || {
+            let reason = "a task of this app that Marathon has no record of is stopping, and may have the app's volumes";
+            self.awaits_unknown_volumes(app).then(|| reason.to_owned())
+        };
+        self.obstacle(app)
+            .or_else(for_unknown_task)
             .or_else(for_volumes)
             .or_else(for_reservation)
     }

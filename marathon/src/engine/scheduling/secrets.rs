@@ -17,6 +17,8 @@ use crate::mesos::{CommandInfo, Secret, SecretData, Variable};
 /// How many bytes the secrets of one task can take in its environment. Linux allows a variable 128 KiB, and Mesos passes all of them on
 /// in one, as JSON.
 pub const MAX_TASK_SECRET_BYTES: usize = 64 << 10;
+/// How many bytes they can take in that JSON, which leaves room for the app's other variables.
+const MAX_ESCAPED_BYTES: usize = 96 << 10;
 /// The beginning of the variables that carry files.
 const FILE_VARIABLE: &str = "MARATHON_SECRET_FILE_";
 
@@ -101,12 +103,18 @@ impl Secrets {
             secrets.files.push((path, self.value(app, name)?));
         }
         secrets.pull_config = app.pull_secret().map(|name| self.value(app, name)).transpose()?;
-        let variables = secrets.variables.iter().map(|(_, value)| value.bytes.len());
-        let files = secrets.files.iter().map(|(_, value)| value.format.len());
-        if variables.chain(files).sum::<usize>() > MAX_TASK_SECRET_BYTES {
+        let variables = secrets.variables.iter().map(|(_, value)| value.bytes.as_slice());
+        let files = secrets.files.iter().map(|(_, value)| value.format.as_bytes());
+        let values = variables.chain(files);
+        if values.clone().map(<[u8]>::len).sum::<usize>() > MAX_TASK_SECRET_BYTES {
             return Err(format!(
                 "the secrets of a task can have at most {MAX_TASK_SECRET_BYTES} bytes in total, and each non-printable byte in a file \
                  counts as four"
+            ));
+        }
+        if values.flatten().copied().map(escaped_length).sum::<usize>() > MAX_ESCAPED_BYTES {
+            return Err(format!(
+                "the secrets of a task can have at most {MAX_ESCAPED_BYTES} bytes in total when they are escaped as JSON"
             ));
         }
         Ok(secrets)
@@ -124,6 +132,15 @@ impl Secrets {
             excerpt(name),
             excerpt(source)
         ))
+    }
+}
+
+/// How many bytes one byte of a string takes in JSON.
+fn escaped_length(byte: u8) -> usize {
+    match byte {
+        b'"' | b'\\' | b'/' | b'\n' | b'\r' | b'\t' => 2,
+        _ if byte.is_ascii_control() => 6,
+        _ => 1,
     }
 }
 
@@ -261,7 +278,18 @@ mod tests {
         let variable = app(json!({"env": {"A": {"secret": "s"}}}));
         let file = with_file("pw", json!({}));
         for (app, value, expected) in [
-            (&variable, Ok(vec![b'\n'; MAX_TASK_SECRET_BYTES]), ""),
+            (&variable, Ok(vec![b'a'; MAX_TASK_SECRET_BYTES]), ""),
+            (&variable, Ok(vec![b'\n'; MAX_ESCAPED_BYTES / 2]), ""),
+            (
+                &variable,
+                Ok(vec![1; MAX_ESCAPED_BYTES / 6 + 1]),
+                "escaped as JSON",
+            ),
+            (
+                &file,
+                Ok(vec![b'"'; MAX_ESCAPED_BYTES / 2 + 1]),
+                "escaped as JSON",
+            ),
             (
                 &variable,
                 Ok(vec![b'a'; MAX_TASK_SECRET_BYTES + 1]),

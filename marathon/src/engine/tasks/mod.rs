@@ -8,4 +8,5 @@ pub mod probe;
 pub mod readiness;
 pub mod reservation;
 pub mod task;
+pub mod unknown;
 pub mod volume;

@@ -49,6 +49,14 @@ impl InstanceKey {
     }
 }
 
+/// The number of a task within its instance, or 0 if its id has none.
+pub fn attempt_of(task: &str) -> u64 {
+    task.rsplit('.')
+        .next()
+        .and_then(|number| number.parse().ok())
+        .unwrap_or(0)
+}
+
 /// What is known of a reservation's existence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
@@ -141,13 +149,10 @@ impl Reservation {
         self.is_adopted || !self.task.ends_with("._app.0")
     }
 
-    pub fn next_task_id(&self) -> String {
-        let number = self
-            .task
-            .rsplit('.')
-            .next()
-            .and_then(|number| number.parse::<u64>().ok());
-        self.key.task_id(number.unwrap_or(0).saturating_add(1))
+    /// The id that follows that of its latest task, and that of an `unknown` task with this number.
+    pub fn next_task_id(&self, unknown: Option<u64>) -> String {
+        let last = attempt_of(&self.task).max(unknown.unwrap_or(0));
+        self.key.task_id(last.saturating_add(1))
     }
 
     /// Its latest task, as the API shows it after it has ended.
@@ -231,7 +236,7 @@ mod tests {
             let prefix = app[1..].replace('/', "_");
             let expected = format!("{prefix}.instance-U._app.{next}").replace('U', uuid);
             assert_eq!(reservation.key.app, app.replace('U', uuid), "{id}");
-            assert_eq!(reservation.next_task_id(), expected, "{id}");
+            assert_eq!(reservation.next_task_id(None), expected, "{id}");
         }
         for id in ["", "db", "db.instance-1._app.1", uuid] {
             assert_eq!(InstanceKey::of(id), None, "{id}");

@@ -185,6 +185,8 @@ async fn obstacles_are_named_and_nothing_is_written() {
         report.contains("/gpu: its field gpus") && report.contains("the principal \"marathon\""),
         "{report}"
     );
+    let report = takeover(&site, "check", &[("MARATHON_MESOS_ROLE", "other")]).await;
+    assert_eq!(report.obstacles.len(), 3, "{report}");
     send(&original, "DELETE", "/v2/apps/gpu", json!({})).await;
     stop(original).await;
 

@@ -39,6 +39,28 @@ impl Marathon {
         self.hear(json!({"type": "OFFERS", "offers": {"offers": [offer]}}))
     }
 
+    /// Lets the app reserve resources, and returns them as Mesos would offer them.
+    fn reserve(&mut self) -> Value {
+        let operations = self.offer_unreserved();
+        let lists = operations.iter().filter_map(|it| {
+            it["reserve"]["resources"]
+                .as_array()
+                .or(it["create"]["volumes"].as_array())
+        });
+        lists.flatten().cloned().collect()
+    }
+
+    fn report(&mut self, task: &str, state: &str) {
+        self.hear(
+            json!({"type": "UPDATE", "update": {"status": {"task_id": {"value": task}, "state": state}}}),
+        );
+    }
+
+    fn wait(&mut self, seconds: u64) {
+        self.state.now = self.state.now + Duration::from_secs(seconds);
+        self.state.tick();
+    }
+
     fn offer_unreserved(&mut self) -> Vec<Value> {
         self.offer(&json!(
             ["cpus", "mem", "disk"].map(|name| json!({"name": name, "scalar": {"value": 1000}}))
@@ -97,8 +119,7 @@ fn a_reservation_whose_volumes_are_not_created_is_given_back_and_the_queue_says_
     assert_eq!(marathon.offer(&reserved), Vec::<Value>::new());
     assert_eq!(marathon.state.waiting_reason("/g/db"), None);
 
-    marathon.state.now = marathon.state.now + Duration::from_secs(20);
-    marathon.state.tick();
+    marathon.wait(20);
     let expected = json!({"type": "UNRESERVE", "unreserve": {"resources": reserved}});
     assert_eq!(marathon.offer(&reserved), [expected]);
     let reason = marathon.state.waiting_reason("/g/db").unwrap();
@@ -110,17 +131,11 @@ fn a_reservation_whose_volumes_are_not_created_is_given_back_and_the_queue_says_
 fn the_instance_that_is_killed_with_scale_is_the_one_that_stays_down() {
     for victim in [0, 1] {
         let mut marathon = Marathon::subscribed(&database(10, 2));
-        let operations = marathon.offer_unreserved();
-        let lists = operations.iter().filter_map(|it| {
-            it["reserve"]["resources"]
-                .as_array()
-                .or(it["create"]["volumes"].as_array())
-        });
-        let reserved: Value = lists.flatten().cloned().collect();
+        let reserved = marathon.reserve();
         let launched = marathon.offer(&reserved)[0]["launch"]["task_infos"].clone();
         let ids = [0, 1].map(|index| launched[index]["task_id"]["value"].as_str().unwrap());
         for id in ids {
-            marathon.hear(json!({"type": "UPDATE", "update": {"status": {"task_id": {"value": id}, "state": "TASK_KILLED"}}}));
+            marathon.report(id, "TASK_KILLED");
         }
         let scaled = marathon.change(|draft| assert!(draft.scale_app("/g/db", |_| 1)));
         scaled.unwrap();
@@ -134,5 +149,60 @@ fn the_instance_that_is_killed_with_scale_is_the_one_that_stays_down() {
             (launched[1].is_null(), marathon.state.task_views("/g/db").count()),
             (true, 2)
         );
+    }
+}
+
+fn launched_task(operations: &[Value]) -> String {
+    let id = &operations[0]["launch"]["task_infos"][0]["task_id"]["value"];
+    id.as_str().unwrap().to_owned()
+}
+
+#[test]
+fn after_a_restore_no_task_gets_the_id_of_an_unknown_one() {
+    for is_resident in [true, false] {
+        let mut root = database(10, 1);
+        if !is_resident {
+            root["groups"][0]["apps"][0]["container"]["volumes"] = json!([]);
+        }
+        let mut marathon = Marathon::subscribed(&root);
+        let reserved = is_resident.then(|| marathon.reserve());
+        let launch = |marathon: &mut Marathon| match &reserved {
+            Some(reserved) => launched_task(&marathon.offer(reserved)),
+            None => launched_task(&marathon.offer_unreserved()),
+        };
+        let recorded = launch(&mut marathon);
+        let unknown = recorded.replace("._app.1", "._app.2");
+        marathon.report(&recorded, "TASK_KILLED");
+        marathon.report(&unknown, "TASK_RUNNING");
+        marathon.report(&unknown, "TASK_KILLED");
+        let next = launch(&mut marathon);
+        assert!(next != recorded && next != unknown, "{next}");
+    }
+}
+
+#[test]
+fn after_a_restore_an_app_waits_for_the_volumes_of_a_task_that_stops_slowly() {
+    let mut before = Marathon::subscribed(&database(10, 1));
+    let reserved = before.reserve();
+    let unknown = launched_task(&before.offer(&reserved));
+    for (restored, has_volumes) in [(json!({}), true), (database(10, 0), true), (json!({}), false)] {
+        let mut marathon = Marathon::subscribed(&restored);
+        marathon.report(&unknown, "TASK_RUNNING");
+        marathon.put("/", &database(10, 1)).unwrap();
+        marathon.wait(60);
+        assert_eq!(marathon.offer_unreserved(), Vec::<Value>::new());
+        let reason = marathon.state.waiting_reason("/g/db").unwrap();
+        assert!(reason.contains("is stopping"), "{reason}");
+        marathon.report(&unknown, "TASK_KILLED");
+        assert_eq!(marathon.offer_unreserved(), Vec::<Value>::new());
+        if has_volumes {
+            assert_eq!(
+                launched_task(&marathon.offer(&reserved)),
+                unknown.replace("._app.1", "._app.2")
+            );
+        } else {
+            marathon.wait(20);
+            assert_eq!(marathon.offer_unreserved()[0]["type"], "RESERVE");
+        }
     }
 }
