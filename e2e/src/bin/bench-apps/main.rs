@@ -12,7 +12,7 @@ mod speed;
 use clap::{Parser, ValueEnum};
 use mesoscloud_e2e::{Goals, Result, test};
 use mesoscloud_sidecars::haproxy::AppsSettings;
-use tokio::runtime::Runtime;
+use tokio::runtime::{Builder, Runtime};
 
 /// Measures the proxy for apps.
 #[derive(Parser)]
@@ -35,7 +35,9 @@ enum Part {
 fn main() -> Result {
     let Arguments { parts, proxy_for } = Arguments::parse();
     if let Some(marathon) = proxy_for {
-        return Runtime::new()?.block_on(scale::run_proxy(&marathon));
+        // The proxy agent has one thread in its pod, too.
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        return runtime.block_on(scale::run_proxy(&marathon));
     }
     let mut goals = Goals::default();
     for part in parts {

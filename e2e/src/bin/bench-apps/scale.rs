@@ -21,6 +21,8 @@ const TASKS_PER_APP: usize = 10;
 const CHANGES: u32 = 700;
 /// The time that the proxy gets for a change.
 const PAUSE: Duration = Duration::from_millis(50);
+/// After its start, HAProxy checks each task once within this time (`max-spread-checks`), whether or not anything changes.
+const FIRST_CHECKS: Duration = Duration::from_secs(100);
 const MOST_MEGABYTES: f64 = 200.0;
 /// A cost counts as the same up to this ratio.
 const HIGHEST_RATIO: f64 = 1.5;
@@ -42,7 +44,10 @@ pub async fn run_proxy(marathon: &str) -> Result {
 }
 
 pub async fn measure(goals: &mut Goals) -> Result {
-    let (few, many) = (measure_with(10).await?, measure_with(1000).await?);
+    let (few, many) = (
+        measure_with(10, Duration::ZERO).await?,
+        measure_with(1000, FIRST_CHECKS).await?,
+    );
     let (rest, peak) = (many.megabytes, many.peak_megabytes);
     goals.add(
         format!(
@@ -62,7 +67,7 @@ pub async fn measure(goals: &mut Goals) -> Result {
     Ok(())
 }
 
-async fn measure_with(apps: usize) -> Result<Measured> {
+async fn measure_with(apps: usize, warm_up: Duration) -> Result<Measured> {
     let (port, mut tasks) = (free_port(), VecDeque::new());
     for number in 0..TASKS_PER_APP {
         tasks.push_back(Task::start(&format!("first-{number}")).await);
@@ -88,6 +93,7 @@ async fn measure_with(apps: usize) -> Result<Measured> {
         .spawn()?;
     let family = Family(proxy.id().context("the proxy runs")?);
     wait_until_responds(port, &tasks[0]).await?;
+    sleep(warm_up).await;
 
     let mut costs = Vec::new();
     for number in 0..CHANGES {
