@@ -4,6 +4,8 @@ use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::constraint::Operator;
 use serde_json::{Value, json};
 
+use super::syntax::is_label_value;
+
 /// Sets on which nodes the pods of an app run. `labels` select these pods.
 pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut Vec<String>) {
     let (mut apart, mut together, mut spread, mut nodes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
@@ -86,11 +88,4 @@ pub fn set_constraints(pod: &mut Value, app: &App, labels: &Value, remarks: &mut
 fn alternatives(pattern: &str) -> Option<Vec<&str>> {
     let values: Vec<_> = pattern.trim_matches(['^', '$', '(', ')']).split('|').collect();
     values.iter().copied().all(is_label_value).then_some(values)
-}
-
-/// Whether a node's label can have this value.
-fn is_label_value(value: &str) -> bool {
-    let is_end = |c: char| c.is_ascii_alphanumeric();
-    let is_allowed = |c| is_end(c) || "-_.".contains(c);
-    value.len() <= 63 && value.starts_with(is_end) && value.ends_with(is_end) && value.chars().all(is_allowed)
 }

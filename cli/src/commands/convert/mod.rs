@@ -14,6 +14,7 @@ mod probes;
 mod remarks;
 mod services;
 mod strategy;
+mod syntax;
 mod volumes;
 mod workload;
 

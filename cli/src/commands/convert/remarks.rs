@@ -9,6 +9,7 @@ use mesoscloud_marathon_api::definition::UnreachableStrategy;
 use serde_json::{Value, json};
 
 use super::credentials::is_registry_password;
+use super::syntax::is_annotation_name;
 use super::workload::Workload;
 use crate::marathon::secrets::without_secret;
 use crate::marathon::template::image_warning;
@@ -165,19 +166,9 @@ pub fn listed(ports: &[u64]) -> String {
 
 /// Marathon's labels as annotations, whose names allow fewer characters.
 pub fn annotations(app: &App, remarks: &mut Vec<String>) -> Value {
-    let is_end = |c: char| c.is_ascii_alphanumeric();
-    let is_part = |part: &str, others: &str| {
-        let is_allowed = |c| is_end(c) || others.contains(c);
-        part.starts_with(is_end) && part.ends_with(is_end) && part.chars().all(is_allowed)
-    };
-    let is_valid = |name: &str| {
-        let (domain, name) = name.split_once('/').unwrap_or(("any", name));
-        let is_domain = domain.len() <= 253 && domain.split('.').all(|label| is_part(label, "-"));
-        is_domain && name.len() <= 63 && is_part(name, "-_.")
-    };
     let mut annotations = json!({});
     for (name, value) in &app.labels {
-        if is_valid(name) {
+        if is_annotation_name(name) {
             annotations[name] = json!(value);
         } else {
             remarks.push(format!(
