@@ -5,6 +5,12 @@ MINOR := $(word 2,$(subst ., ,$(VERSION)))
 OUT := build/$(VERSION)
 LIBRARY := $(OUT)/libmesos.so
 
+# The SHA-256 of each package. pip checks it before it unpacks anything.
+SHA256_1.4.3 := 2f1893a2a0c26ce31208c843c3815ce6821eb83f0808c57287938fe1eccea51c
+SHA256_1.7.1 := d1daebbf95f85612e1e64ed2203151abb341a1ec2690dc3822d2e63d8d8bfe92
+SHA256_1.11.0 := 1d376f20bca6d05ee8b90c1c123a452b28753497ccc2f1c80ea3ac94c12e8f6e
+SHA256 = $(or $(SHA256_$(VERSION)),$(error the hash of Mesos $(VERSION) is not known: set SHA256_$(VERSION)))
+
 CXXFLAGS := -DMESOS_VERSION='"$(VERSION)"' -DMESOS_MINOR=$(MINOR) -std=c++17 -O1 -fPIC -fvisibility=hidden \
 	-Wall -Wextra -Werror
 # DT_RPATH holds for the libraries that libmesos.so needs, too.
@@ -17,8 +23,9 @@ all: $(addprefix $(OUT)/mesos-,master agent containerizer)
 $(LIBRARY):
 	mkdir -p $(OUT)/package
 	python3 -m pip install -q --target $(OUT)/pip 'pip==24.0'
+	echo 'mesos-scheduler===$(VERSION).linux-x86_64 --hash=sha256:$(SHA256)' >$(OUT)/package/requirements.txt
 	-PYTHONPATH=$(OUT)/pip TMPDIR=$(abspath $(OUT))/package python3 -m pip wheel --no-clean --no-deps --no-cache-dir \
-		-w $(OUT)/package 'mesos-scheduler===$(VERSION).linux-x86_64' >$(OUT)/package/log 2>&1
+		-w $(OUT)/package -r $(OUT)/package/requirements.txt >$(OUT)/package/log 2>&1
 	@test -n "$$(find $(OUT)/package -name _scheduler.so)" || { cat $(OUT)/package/log; exit 1; }
 	strip --strip-all -o $@ "$$(find $(OUT)/package -name _scheduler.so)"
 	rm -r $(OUT)/package $(OUT)/pip

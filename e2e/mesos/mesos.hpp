@@ -1,6 +1,6 @@
 // The few declarations of Mesos that our programs need, written from the names that the library exports. A class's members
 // are not declared: its constructor, which is in the library, initialises the storage that `Opaque` reserves.
-// MESOS_MINOR is 4, 7 or 11, for Mesos 1.4.3, 1.7.3 or 1.11.0.
+// MESOS_MINOR is 4, 7 or 11, for Mesos 1.4.3, 1.7.1 or 1.11.0.
 #pragma once
 
 #undef unix

@@ -24,10 +24,10 @@ fn an_upgraded_cloud_keeps_its_apps() -> Result {
     })
 }
 
-/// The published images have 1.7.1; the closest version in Mesos' package is 1.7.3. Only the real program can show how it behaves.
+/// The published images have 1.7.1. Only the real program can show how it behaves.
 #[test]
 fn a_cloud_of_mesos_1_7_replaces_what_dies() -> Result {
     test("versions_published", async |fixture| {
-        replace_what_dies(fixture, "zookeeper:3.9.3", "localhost/mesos:1.7.3").await
+        replace_what_dies(fixture, "zookeeper:3.9.3", "localhost/mesos:1.7.1").await
     })
 }
