@@ -57,8 +57,7 @@ impl Marathon {
     pub async fn pass_check_of_mesos(self, fixture: &Fixture, id: &'static str, protocol: &str) -> Result {
         let mut app = web_app(id);
         app["cpus"] = json!(0.1);
-        app["healthChecks"] =
-            json!([{"protocol": protocol, "portIndex": 0, "intervalSeconds": 6, "timeoutSeconds": 5}]);
+        app["healthChecks"] = json!([{"protocol": protocol, "portIndex": 0, "delaySeconds": 1, "intervalSeconds": 3, "timeoutSeconds": 2}]);
         fixture.defer(async move { self.delete_app(id).await });
         self.post(&app).await?;
         self.wait_for_healthy_task(id, None).await?;

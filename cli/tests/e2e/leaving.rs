@@ -90,7 +90,7 @@ fn apps(store: &str) -> Vec<Value> {
             "checked",
             json!({
                 "cmd": "touch /up && exec sleep 3600",
-                "healthChecks": [{"protocol": "COMMAND", "command": {"value": "test -e /up"}, "intervalSeconds": 2, "gracePeriodSeconds": 60}],
+                "healthChecks": [{"protocol": "COMMAND", "command": {"value": "test -e /up"}, "delaySeconds": 0, "intervalSeconds": 2, "gracePeriodSeconds": 60}],
             }),
         ),
         app(

@@ -1,15 +1,21 @@
-//! The `docker` program, called as Mesos calls it.
+//! The `docker` program, called as Mesos calls it (src/docker/docker.cpp).
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
+use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
+use rustix::process::Pid;
+use serde_json::Value;
 use tokio::process::Command;
+use tokio::time::{sleep, timeout};
 
-use crate::messages::Task;
+use crate::messages::{Container, Task, Volume};
 
-/// The image on which the agent's own is based. It has the programs for health checks.
-const BASE_IMAGE: &str = "testbed/base:1";
+/// An inspection that takes longer is killed and repeated.
+pub const INSPECT_TIMEOUT: Duration = Duration::from_secs(5);
+const INSPECT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A container, and the program that runs it.
 #[derive(Clone)]
@@ -20,6 +26,37 @@ pub struct Docker {
     sandbox: String,
     /// Where the container sees its sandbox.
     mapped_directory: String,
+}
+
+/// The result of `docker inspect` for a container that has started.
+pub struct Inspection {
+    /// Everything that the command has printed.
+    pub output: Vec<u8>,
+    pub process: Option<Pid>,
+    pub address: Option<String>,
+}
+
+impl Inspection {
+    /// Requires the same fields as Mesos. Returns `None` if the container has not started yet.
+    fn parse(output: Vec<u8>) -> Result<Option<Self>> {
+        let [container]: [Value; 1] = serde_json::from_slice(&output)?;
+        let text = |path: &str| {
+            let found = container.pointer(path).and_then(Value::as_str);
+            found.with_context(|| format!("The inspection lacks {path}"))
+        };
+        text("/Id").and(text("/Name"))?;
+        let process = container["State"]["Pid"].as_i64();
+        let process = process.context("The inspection lacks /State/Pid")?;
+        let address = text("/HostConfig/NetworkMode")
+            .and_then(|network| text(&format!("/NetworkSettings/Networks/{network}/IPAddress")))
+            .or_else(|_| text("/NetworkSettings/IPAddress"))?;
+        let has_started = text("/State/StartedAt")? != "0001-01-01T00:00:00Z";
+        Ok(has_started.then_some(Self {
+            output,
+            process: Pid::from_raw(process.try_into()?),
+            address: (!address.is_empty()).then(|| address.to_owned()),
+        }))
+    }
 }
 
 impl Docker {
@@ -39,48 +76,28 @@ impl Docker {
         })
     }
 
-    /// Calls docker with the sandbox as its home, where it finds a `.dockercfg` or `.docker/config.json`.
+    /// A call of `docker`, which is killed if the executor stops waiting for it.
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
         command
             .args(["-H", &format!("unix://{}", self.socket)])
             .args(arguments);
-        command.env("HOME", &self.sandbox).stdin(Stdio::null());
+        command.stdin(Stdio::null()).kill_on_drop(true);
         command
     }
 
-    pub async fn has_started(&self) -> bool {
-        // A container that has not started yet has the year 1 there.
-        let started = self.inspect("{{.State.StartedAt}}").await;
-        started.is_some_and(|time| !time.starts_with("0001-"))
-    }
-
-    /// A shell in the container's network, for at most this many seconds.
-    ///
-    /// Mesos enters the network through the process id that Docker reports. On kind, Docker runs outside the node, where that id means
-    /// nothing, so a second container joins the network instead. Only that Docker has its image: with any other, a slave that does not see
-    /// the process fails the check, as it does with Mesos' own executor.
-    pub async fn shell_in_network(&self, seconds: f64) -> Option<Command> {
-        let inspected = self.inspect("{{.State.Pid}} {{.Id}}").await?;
-        let (process, id) = inspected.split_once(' ')?;
-        let cgroups = std::fs::read_to_string(format!("/proc/{process}/cgroup"));
-        if cgroups.is_ok_and(|cgroups| cgroups.contains(id)) {
-            let mut command = Command::new("nsenter");
-            command.args(["--net", "--target", process, "bash"]);
-            return Some(command);
+    /// Inspects the container until it has started. Fails if the output is invalid.
+    pub async fn wait_until_started(&self) -> Result<Inspection> {
+        loop {
+            let mut inspect = self.command(&["inspect", "--type=container", &self.container]);
+            if let Ok(Ok(output)) = timeout(INSPECT_TIMEOUT, inspect.output()).await
+                && output.status.success()
+                && let Some(inspection) = Inspection::parse(output.stdout)?
+            {
+                return Ok(inspection);
+            }
+            sleep(INSPECT_INTERVAL).await;
         }
-        let network = format!("--network=container:{id}");
-        let mut command = self.command(&["run", "--rm", "--pull=never", &network, BASE_IMAGE]);
-        // The container would outlive a client that is killed.
-        command.args(["timeout", &seconds.to_string(), "bash"]);
-        Some(command)
-    }
-
-    async fn inspect(&self, format: &str) -> Option<String> {
-        let inspect = ["inspect", "--type=container", "--format", format, &self.container];
-        let output = self.command(&inspect).output().await.ok()?;
-        let text = String::from_utf8(output.stdout).ok()?;
-        output.status.success().then(|| text.trim().to_owned())
     }
 
     /// `docker run` with everything that the task asks for.
@@ -90,46 +107,70 @@ impl Docker {
             .docker
             .as_ref()
             .context("The container is none of Docker")?;
-        let mut arguments = vec![
-            "run".to_owned(),
-            format!("--name={}", self.container),
-            format!("--cpu-shares={:.0}", (task.scalar("cpus") * 1024.0).max(2.0)),
-            format!("--memory={:.0}m", task.scalar("mem").max(32.0)),
-            format!("--net={}", docker.network.to_lowercase()),
-            format!("--privileged={}", docker.privileged),
-            format!("--volume={}:{}", self.sandbox, self.mapped_directory),
-        ];
-        let mut add = |option: &str, value: String| arguments.push(format!("--{option}={value}"));
-        for variable in &task.command.environment.variables {
-            add("env", format!("{}={}", variable.name, variable.value));
+        let mut run = self.command(&["run"]);
+        run.args(docker.privileged.then_some("--privileged"));
+        let shares = (task.scalar("cpus") * 1024.0).max(2.0).floor();
+        let bytes = task.scalar("mem").max(32.0).floor() * 1024.0 * 1024.0;
+        run.args([
+            "--cpu-shares",
+            &shares.to_string(),
+            "--memory",
+            &bytes.to_string(),
+        ]);
+        let variables = task.command.environment.variables.iter();
+        let mut variables: BTreeMap<_, _> = variables.map(|it| (it.name.as_str(), &it.value)).collect();
+        variables.insert("MESOS_SANDBOX", &self.mapped_directory);
+        variables.insert("MESOS_CONTAINER_NAME", &self.container);
+        for (name, value) in variables {
+            run.args(["-e", &format!("{name}={value}")]);
         }
-        add("env", format!("MESOS_SANDBOX={}", self.mapped_directory));
-        add("env", format!("MESOS_CONTAINER_NAME={}", self.container));
         for volume in &container.volumes {
-            let mode = volume.mode.to_lowercase();
-            // A relative path is in the sandbox, where persistent volumes are.
-            let source = Path::new(&self.sandbox).join(&volume.host_path);
-            add(
-                "volume",
-                format!("{}:{}:{mode}", source.display(), volume.container_path),
-            );
+            run.args(["-v", &self.mount(volume)?]);
         }
+        run.args(["-v", &format!("{}:{}", self.sandbox, self.mapped_directory)]);
+        run.args(["--net", &network(container, &docker.network)?]);
         for port in &docker.port_mappings {
-            add(
-                "publish",
-                format!("{}:{}/{}", port.host_port, port.container_port, port.protocol),
-            );
-        }
-        for parameter in &docker.parameters {
-            add(&parameter.key, parameter.value.clone());
+            let mapping = format!("{}:{}/{}", port.host_port, port.container_port, port.protocol);
+            run.args(["-p", &mapping]);
         }
         if task.command.shell {
-            add("entrypoint", "/bin/sh".to_owned());
+            run.args(["--entrypoint", "/bin/sh"]);
         }
-        arguments.push(docker.image.clone());
-        arguments.extend(task.command.shell.then(|| "-c".to_owned()));
-        arguments.extend(task.command.value.clone());
-        arguments.extend(task.command.arguments.iter().cloned());
-        Ok(self.command(&arguments.iter().map(String::as_str).collect::<Vec<_>>()))
+        run.args(["--name", &self.container]);
+        for parameter in &docker.parameters {
+            run.arg(format!("--{}={}", parameter.key, parameter.value));
+        }
+        run.arg(&docker.image);
+        if task.command.shell {
+            run.arg("-c").args(&task.command.value);
+        } else {
+            run.args(&task.command.value).args(&task.command.arguments);
+        }
+        Ok(run)
     }
+
+    /// The value of `-v` for a volume. A relative path is in the sandbox, on either side.
+    fn mount(&self, volume: &Volume) -> Result<String> {
+        let source = volume.host_path.as_ref().context("A volume has no host path")?;
+        let target = &volume.container_path;
+        ensure!(
+            source.starts_with('/') || target.starts_with('/'),
+            "The paths '{source}' and '{target}' of a volume are both relative"
+        );
+        Ok(format!(
+            "{}:{}:{}",
+            Path::new(&self.sandbox).join(source).display(),
+            Path::new(&self.mapped_directory).join(target).display(),
+            volume.mode.to_lowercase()
+        ))
+    }
+}
+
+/// Docker's name for the container's network.
+fn network(container: &Container, mode: &str) -> Result<String> {
+    if mode != "USER" {
+        return Ok(mode.to_lowercase());
+    }
+    let name = container.network_infos.first().and_then(|it| it.name.clone());
+    name.context("The user network has no name")
 }

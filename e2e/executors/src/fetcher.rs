@@ -10,15 +10,15 @@ use anyhow::{Context as _, Result, ensure};
 use reqwest::Client;
 use serde::Deserialize;
 
-/// What unpacks an archive into the current folder, by the end of its name.
+/// What unpacks an archive into the current folder, by the end of its name. The owners in an archive are ignored.
 const UNPACKING: [(&str, &str); 9] = [
-    (".tar", "tar -xf \"$0\""),
-    (".tgz", "tar -xf \"$0\""),
-    (".tar.gz", "tar -xf \"$0\""),
-    (".tbz2", "tar -xf \"$0\""),
-    (".tar.bz2", "tar -xf \"$0\""),
-    (".txz", "tar -xf \"$0\""),
-    (".tar.xz", "tar -xf \"$0\""),
+    (".tar", "tar -xof \"$0\""),
+    (".tgz", "tar -xof \"$0\""),
+    (".tar.gz", "tar -xof \"$0\""),
+    (".tbz2", "tar -xof \"$0\""),
+    (".tar.bz2", "tar -xof \"$0\""),
+    (".txz", "tar -xof \"$0\""),
+    (".tar.xz", "tar -xof \"$0\""),
     (".zip", "unzip -o \"$0\""),
     (".gz", "gzip -dc \"$0\" >\"$(basename \"$0\" .gz)\""),
 ];
@@ -44,6 +44,8 @@ struct Uri {
     value: String,
     executable: bool,
     extract: bool,
+    /// Marathon's `destPath`.
+    output_file: Option<String>,
 }
 
 pub async fn run() -> Result<()> {
@@ -71,7 +73,10 @@ impl FetcherInfo {
     async fn fetch(&self, item: &Item) -> Result<()> {
         let uri = &item.uri;
         let name = uri.value.rsplit('/').next().unwrap_or_default();
-        let target = self.sandbox_directory.join(name);
+        let target = self
+            .sandbox_directory
+            .join(uri.output_file.as_deref().unwrap_or(name));
+        fs::create_dir_all(target.parent().context("The file has no name")?)?;
         let mut source = target.clone();
         if let Some(name) = &item.cache_filename {
             fs::create_dir_all(&self.cache_directory)?;
@@ -80,7 +85,9 @@ impl FetcherInfo {
         if item.action != "RETRIEVE_FROM_CACHE" {
             download(&uri.value, &source).await?;
         }
-        let unpacking = UNPACKING.iter().find(|(end, _)| name.ends_with(end));
+        // The name of the downloaded file decides, and the content goes to the top of the sandbox, wherever that file is.
+        let downloaded = source.to_string_lossy();
+        let unpacking = UNPACKING.iter().find(|(end, _)| downloaded.ends_with(end));
         if let Some((_, script)) = unpacking.filter(|_| uri.extract && !uri.executable) {
             let mut shell = Command::new("sh");
             shell.args(["-c", script]).arg(&source);
@@ -106,7 +113,12 @@ async fn download(uri: &str, target: &Path) -> Result<()> {
         // The machine needs no certificates then.
         client = client.tls_certs_only([]);
     }
-    let mut answer = client.build()?.get(uri).send().await?.error_for_status()?;
+    let mut answer = client.build()?.get(uri).send().await?;
+    ensure!(
+        answer.status() == 200,
+        "The server responds with {}",
+        answer.status()
+    );
     let mut file = File::create(target)?;
     while let Some(chunk) = answer.chunk().await? {
         file.write_all(&chunk)?;

@@ -4,6 +4,7 @@ mod agent;
 mod docker;
 mod executor;
 mod fetcher;
+mod health;
 mod messages;
 mod runtime;
 

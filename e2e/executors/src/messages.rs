@@ -1,11 +1,14 @@
 //! What the agent tells its executors, as far as it matters here: `mesos/v1/executor/executor.proto` and
 //! `mesos/v1/mesos.proto` as JSON. Marathon sets nothing else.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Event {
+    Subscribed {
+        subscribed: Subscribed,
+    },
     Launch {
         launch: Box<Launch>,
     },
@@ -16,6 +19,23 @@ pub enum Event {
     Shutdown,
     #[serde(other)]
     Other,
+}
+
+#[derive(Deserialize)]
+pub struct Subscribed {
+    pub framework_info: Framework,
+}
+
+#[derive(Deserialize)]
+pub struct Framework {
+    #[serde(default)]
+    pub capabilities: Vec<Capability>,
+}
+
+#[derive(Deserialize)]
+pub struct Capability {
+    #[serde(default, rename = "type")]
+    pub kind: String,
 }
 
 #[derive(Deserialize)]
@@ -36,6 +56,7 @@ pub struct Task {
     #[serde(default)]
     pub resources: Vec<Resource>,
     pub health_check: Option<HealthCheck>,
+    pub kill_policy: Option<KillPolicy>,
 }
 
 impl Task {
@@ -44,6 +65,16 @@ impl Task {
         let parts = self.resources.iter().filter(|resource| resource.name == name);
         parts.filter_map(|part| Some(part.scalar.as_ref()?.value)).sum()
     }
+}
+
+#[derive(Deserialize)]
+pub struct KillPolicy {
+    pub grace_period: Option<Nanoseconds>,
+}
+
+#[derive(Deserialize)]
+pub struct Nanoseconds {
+    pub nanoseconds: u64,
 }
 
 /// Ids, numbers and other things come as objects with one field.
@@ -62,12 +93,12 @@ pub struct Command {
     pub environment: Environment,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Default, Deserialize, Serialize)]
 pub struct Environment {
     pub variables: Vec<Variable>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Serialize)]
 pub struct Variable {
     pub name: String,
     pub value: String,
@@ -78,6 +109,13 @@ pub struct Container {
     pub docker: Option<DockerInfo>,
     #[serde(default)]
     pub volumes: Vec<Volume>,
+    #[serde(default)]
+    pub network_infos: Vec<Network>,
+}
+
+#[derive(Deserialize)]
+pub struct Network {
+    pub name: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -108,8 +146,7 @@ pub struct Parameter {
 #[derive(Deserialize)]
 pub struct Volume {
     pub container_path: String,
-    #[serde(default)]
-    pub host_path: String,
+    pub host_path: Option<String>,
     pub mode: String,
 }
 
@@ -125,6 +162,7 @@ pub struct HealthCheck {
     pub command: Option<Wrapped<String>>,
     pub http: Option<HttpCheck>,
     pub tcp: Option<TcpCheck>,
+    pub delay_seconds: f64,
     pub interval_seconds: f64,
     pub timeout_seconds: f64,
     pub grace_period_seconds: f64,

@@ -4,17 +4,34 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
-use rustix::process::{Pid, Signal, kill_process_group};
+use anyhow::{Context as _, Result, ensure};
+use rustix::io::Errno;
+use rustix::process::{Pid, Signal, kill_process_group, test_kill_process};
+use serde_json::json;
 use tokio::process::{Child, Command};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-use crate::docker::Docker;
-use crate::messages::{HealthCheck, HttpCheck, Task};
+use crate::docker::{Docker, INSPECT_TIMEOUT, Inspection};
+use crate::messages::Task;
 
-/// What a task has to end in order. The agent gives its executor five seconds (`executor_shutdown_grace_period`).
-const GRACE_PERIOD: Duration = Duration::from_secs(3);
-const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// The grace period of a command without a kill policy.
+const COMMAND_GRACE_PERIOD: Duration = Duration::from_secs(3);
+/// The grace period of a container without a kill policy: the agent's default for `executor_shutdown_grace_period`.
+const CONTAINER_GRACE_PERIOD: Duration = Duration::from_secs(5);
+/// How often `docker stop` is repeated for an unhealthy task.
+const STOP_RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// How long `docker run` may outlive the container's process before the task counts as failed.
+const EXIT_STATUS_TIMEOUT: Duration = Duration::from_secs(60);
+/// Linux's limit for one argument of a program.
+const MAX_ARGUMENT_BYTES: usize = 128 << 10;
+
+/// Why a task is stopped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Stop {
+    Kill,
+    Shutdown,
+    Unhealthy,
+}
 
 #[derive(Clone)]
 pub enum Runtime {
@@ -34,69 +51,56 @@ impl Runtime {
             .with_context(|| format!("Failed to execute '{program}'"))
     }
 
-    pub async fn wait_until_started(&self) {
-        if let Self::Docker(docker) = self {
-            while !docker.has_started().await {
-                sleep(RETRY_INTERVAL).await;
+    /// Waits until the task runs, and returns the inspection of its container. After an invalid inspection, the task never counts as
+    /// running.
+    pub async fn wait_until_started(&self) -> Option<Inspection> {
+        let Self::Docker(docker) = self else {
+            return None;
+        };
+        match docker.wait_until_started().await {
+            Ok(inspection) => Some(inspection),
+            Err(error) => {
+                eprintln!("Failed to inspect the container: {error:#}");
+                std::future::pending().await
             }
         }
     }
 
-    /// Ends the task: kindly at first, after the grace period by force.
-    pub async fn stop(self, process: Option<Pid>) {
-        match self {
-            Self::Command => {
-                // The process may have ended.
-                let signal = |signal| process.map(|leader| kill_process_group(leader, signal));
-                signal(Signal::TERM);
-                sleep(GRACE_PERIOD).await;
-                signal(Signal::KILL);
-            }
-            Self::Docker(docker) => loop {
-                let seconds = GRACE_PERIOD.as_secs().to_string();
-                let _ = docker
-                    .command(&["stop", "-t", &seconds, &docker.container])
-                    .status()
-                    .await;
-                // A container that is still being created cannot be stopped yet.
-                sleep(RETRY_INTERVAL).await;
-            },
+    /// The time between SIGTERM and SIGKILL.
+    pub fn grace_period(&self, task: &Task, why: Stop) -> Duration {
+        let own = task.kill_policy.as_ref().and_then(|it| it.grace_period.as_ref());
+        match (own, self, why) {
+            (Some(own), _, _) => Duration::from_nanos(own.nanoseconds),
+            (None, Self::Command, _) | (None, _, Stop::Shutdown) => COMMAND_GRACE_PERIOD,
+            (None, Self::Docker(_), _) => CONTAINER_GRACE_PERIOD,
         }
     }
 
-    /// Makes a health check; returns whether it succeeds in time.
-    pub async fn passes(&self, check: &HealthCheck) -> bool {
-        let passed = async {
-            let mut command = self.check(check).await?;
-            command.stdin(Stdio::null()).kill_on_drop(true);
-            Some(command.status().await.ok()?.success())
+    /// Sends SIGTERM, and SIGKILL after the grace period.
+    pub async fn stop(self, process: Option<Pid>, grace_period: Duration, why: Stop, is_running: bool) {
+        let Self::Docker(docker) = self else {
+            // The process may have ended.
+            let signal = |signal| process.map(|leader| kill_process_group(leader, signal));
+            signal(Signal::TERM);
+            sleep(grace_period).await;
+            signal(Signal::KILL);
+            return;
         };
-        let timeout = Duration::from_secs_f64(check.timeout_seconds);
-        matches!(tokio::time::timeout(timeout, passed).await, Ok(Some(true)))
-    }
-
-    /// A COMMAND runs where the task does. Others are asked from the task's network, with the programs of the agent's image.
-    async fn check(&self, check: &HealthCheck) -> Option<Command> {
-        let mut command = match (self, &check.command) {
-            (Self::Command, Some(_)) => Command::new("/bin/sh"),
-            (Self::Docker(docker), Some(_)) => docker.command(&["exec", &docker.container, "sh"]),
-            (Self::Command, None) => Command::new("bash"),
-            (Self::Docker(docker), None) => docker.shell_in_network(check.timeout_seconds).await?,
-        };
-        command.arg("-c");
-        if let Some(line) = &check.command {
-            command.arg(&line.value);
-        } else if let Some(HttpCheck { scheme, port, path }) = &check.http {
-            let url = format!("{scheme}://127.0.0.1:{port}{path}");
-            command.args([
-                r#"curl --silent --fail --location --insecure --globoff --noproxy "*" "$0""#,
-                &url,
-            ]);
-        } else {
-            let port = check.tcp.as_ref()?.port.to_string();
-            command.args(["exec 3<>/dev/tcp/127.0.0.1/$0", &port]);
+        if !is_running {
+            // If the container starts even later, this kill has no effect.
+            let _ = timeout(INSPECT_TIMEOUT, docker.wait_until_started()).await;
         }
-        Some(command)
+        let seconds = grace_period.as_secs().to_string();
+        let mut stop = docker.command(&["stop", "-t", &seconds, &docker.container]);
+        stop.stdout(Stdio::null());
+        if why != Stop::Unhealthy {
+            let _ = stop.status().await;
+            return;
+        }
+        loop {
+            let _killed_before_the_next = stop.spawn();
+            sleep(STOP_RETRY_INTERVAL).await;
+        }
     }
 
     /// How the task ended, in the words of Mesos.
@@ -114,10 +118,25 @@ impl Runtime {
     }
 }
 
+/// Completes when the executor gives up a container whose process it cannot see, because that process has exited or is in another PID
+/// namespace.
+pub async fn watch_container(process: Option<Pid>) {
+    while process.is_some_and(|process| test_kill_process(process) != Err(Errno::SRCH)) {
+        sleep(Duration::from_secs(1)).await;
+    }
+    sleep(EXIT_STATUS_TIMEOUT).await;
+}
+
 /// The process of a task without a container. It leads a group, so that what it starts is ended with it.
 fn command(task: &Task) -> Result<Command> {
     let command = &task.command;
     let value = command.value.as_ref().context("The command has no value")?;
+    // Mesos gives its launch helper one argument that has the variables twice. The status is the number of E2BIG.
+    let launch_info = json!([value, command.arguments, command.environment, command.environment]);
+    ensure!(
+        launch_info.to_string().len() < MAX_ARGUMENT_BYTES,
+        "Command exited with status 7"
+    );
     let mut process;
     if command.shell {
         process = Command::new("/bin/sh");

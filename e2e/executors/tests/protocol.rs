@@ -14,6 +14,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use mesoscloud_support::{eventually, seconds};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -25,10 +28,16 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 const DOCKER: &str = r#"#!/bin/sh
 shift 2
 case $1 in
-inspect) echo 2026-01-01T00:00:00Z ;;
-run) echo "$*" >"$HOME/run" && sleep 1 && exit 125 ;;
+inspect) cat "$HOME/inspection" ;;
+run) echo "$*" >"$HOME/run" && until [ -e "$HOME/exit" ]; do sleep 0.1; done && exit 125 ;;
+stop) echo "$*" >>"$HOME/stops" ;;
 esac
 "#;
+
+const INSPECTION: &str = r#"[{
+    "Id": "1", "Name": "/c", "State": {"Pid": 1, "StartedAt": "2026-01-01T00:00:00Z"}, "Config": {"Env": ["N=v"]},
+    "NetworkSettings": {"IPAddress": "172.17.0.2"}
+}]"#;
 
 type Calls = UnboundedSender<Value>;
 type Events = Arc<Mutex<Option<UnboundedReceiver<String>>>>;
@@ -61,6 +70,8 @@ struct Agent {
     calls: UnboundedReceiver<Value>,
     events: UnboundedSender<String>,
     executor: Child,
+    /// The status that reported the start of the task.
+    running: Value,
 }
 
 impl Agent {
@@ -82,12 +93,14 @@ impl Agent {
             calls,
             events,
             executor,
+            running: Value::Null,
         };
         assert_eq!(agent.call().await["type"], "SUBSCRIBE");
         task["task_id"] = json!({"value": "t"});
         agent.send(&json!({"type": "LAUNCH", "launch": {"task": task}}));
         assert_eq!(agent.status().await["state"], "TASK_STARTING");
-        assert_eq!(agent.status().await["state"], "TASK_RUNNING");
+        agent.running = agent.status().await;
+        assert_eq!(agent.running["state"], "TASK_RUNNING");
         agent
     }
 
@@ -156,7 +169,7 @@ async fn health_checks_tell_what_answers() {
         let mut task = json!({
             "command": {"shell": true, "value": "sleep 600"},
             "health_check": {
-                "interval_seconds": 60, "timeout_seconds": 20, "grace_period_seconds": 0, "consecutive_failures": 1,
+                "delay_seconds": 0, "interval_seconds": 60, "timeout_seconds": 20, "grace_period_seconds": 0, "consecutive_failures": 1,
             },
         });
         let health_check = task["health_check"].as_object_mut().unwrap();
@@ -173,20 +186,22 @@ async fn health_checks_tell_what_answers() {
 }
 
 #[tokio::test]
-async fn a_container_gets_what_its_task_asks_for() {
+async fn a_container_is_run_inspected_and_stopped_with_the_commands_of_mesos() {
     let folder = TempDir::new().unwrap();
     let sandbox = folder.path().display();
     let docker = folder.path().join("docker");
     std::fs::write(&docker, DOCKER).unwrap();
     std::fs::set_permissions(&docker, Permissions::from_mode(0o755)).unwrap();
+    std::fs::write(folder.path().join("inspection"), INSPECTION).unwrap();
     let task = json!({
+        "kill_policy": {"grace_period": {"nanoseconds": 50_000_000_000_u64}},
         "command": {"shell": true, "value": "a b", "environment": {"variables": [{"name": "N", "value": "v"}]}},
         "container": {
             "docker": {
                 "image": "i", "network": "BRIDGE", "privileged": true, "parameters": [{"key": "k", "value": "p"}],
                 "port_mappings": [{"host_port": 31001, "container_port": 80, "protocol": "udp"}],
             },
-            "volumes": [{"host_path": "/h", "container_path": "/in", "mode": "RO"}],
+            "volumes": [{"host_path": "/h", "container_path": "in", "mode": "RO"}],
         },
         "resources": [
             {"name": "cpus", "scalar": {"value": 0.1}},
@@ -203,22 +218,57 @@ async fn a_container_gets_what_its_task_asks_for() {
         "--container=c".to_owned(),
         "--mapped_directory=/m".to_owned(),
     ]);
-    let agent = Agent::launch(&mut executor, task).await;
+    let agent = Agent::launch(executor.env("HOME", folder.path()), task).await;
+    assert_eq!(agent.running["data"], BASE64.encode(INSPECTION));
+    let network = &agent.running["container_status"]["network_infos"][0];
+    assert_eq!(network["ip_addresses"][0]["ip_address"], "172.17.0.2");
+    for kills in 1..=2 {
+        agent.send(&json!({"type": "KILL"}));
+        eventually("each kill runs docker stop", seconds(30), async || {
+            let stops = std::fs::read_to_string(folder.path().join("stops")).ok()?;
+            (stops == "stop -t 50 c\n".repeat(kills)).then_some(())
+        })
+        .await;
+    }
+    std::fs::write(folder.path().join("exit"), "").unwrap();
     agent
-        .expect_end("TASK_FAILED", "Container exited with status 125")
+        .expect_end("TASK_KILLED", "Container exited with status 125")
         .await;
     let arguments = std::fs::read_to_string(folder.path().join("run")).unwrap();
     let expected = format!(
-        "run --name=c --cpu-shares=102 --memory=64m --net=bridge --privileged=true --volume={sandbox}:/m --env=N=v \
-         --env=MESOS_SANDBOX=/m --env=MESOS_CONTAINER_NAME=c --volume=/h:/in:ro --publish=31001:80/udp --k=p \
-         --entrypoint=/bin/sh i -c a b\n"
+        "run --privileged --cpu-shares 102 --memory 67108864 -e MESOS_CONTAINER_NAME=c -e MESOS_SANDBOX=/m -e N=v -v /h:/m/in:ro \
+         -v {sandbox}:/m --net bridge -p 31001:80/udp --entrypoint /bin/sh --name c --k=p i -c a b\n"
     );
     assert_eq!(arguments, expected);
 }
 
 #[tokio::test]
+async fn a_command_is_checked_after_its_delay_and_gets_one_signal_and_its_grace_period() {
+    let directory = TempDir::new().unwrap();
+    // It needs longer than the default grace period, and a second SIGTERM would make it exit with 2.
+    let script = "trap 'trap \"exit 2\" TERM; touch stopping; sleep 4; exit 1' TERM; sleep 0.2; touch up; sleep 600 & wait";
+    let task = json!({
+        "command": {"shell": true, "value": script},
+        "kill_policy": {"grace_period": {"nanoseconds": 50_000_000_000_u64}},
+        "health_check": {
+            "command": {"value": "test -e up"},
+            "delay_seconds": 3, "interval_seconds": 60, "timeout_seconds": 0, "grace_period_seconds": 0, "consecutive_failures": 1,
+        },
+    });
+    let mut agent = Agent::launch(program("mesos-executor").current_dir(&directory), task).await;
+    assert_eq!(agent.status().await["healthy"], true);
+    agent.send(&json!({"type": "KILL"}));
+    let is_stopping = async || directory.path().join("stopping").exists().then_some(());
+    eventually("the task gets SIGTERM", seconds(30), is_stopping).await;
+    agent.send(&json!({"type": "KILL"}));
+    agent
+        .expect_end("TASK_KILLED", "Command exited with status 1")
+        .await;
+}
+
+#[tokio::test]
 async fn archives_are_fetched_and_unpacked() {
-    let (folder, sandbox) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let folder = TempDir::new().unwrap();
     std::fs::write(folder.path().join("file"), "text").unwrap();
     let tar = Command::new("tar")
         .args(["-cz", "file"])
@@ -226,21 +276,34 @@ async fn archives_are_fetched_and_unpacked() {
         .output();
     let archive = tar.await.unwrap().stdout;
     let address = serve(Router::new().route("/a.tgz", get(async || archive))).await;
-    let info = json!({
-        "sandbox_directory": sandbox.path(), "cache_directory": folder.path().join("cache"),
-        "items": [{
-            "uri": {"value": format!("http://{address}/a.tgz"), "executable": false, "extract": true},
-            "action": "DOWNLOAD_AND_CACHE", "cache_filename": "c1-a.tgz",
-        }],
-    });
-    let fetched = program("mesos-fetcher")
-        .env("MESOS_FETCHER_INFO", info.to_string())
-        .status()
-        .await;
-    assert!(fetched.unwrap().success());
-    assert_eq!(
-        std::fs::read_to_string(sandbox.path().join("file")).unwrap(),
-        "text"
-    );
+    for (query, output_file, cache_filename, expected) in [
+        ("", None, None, "a.tgz file"),
+        ("", None, Some("c1-a.tgz"), "file"),
+        ("?v=1", None, None, "a.tgz?v=1"),
+        ("?v=1", Some("in/b.tgz"), None, "file in/b.tgz"),
+        ("", Some("b"), None, "b"),
+    ] {
+        let sandbox = TempDir::new().unwrap();
+        let info = json!({
+            "sandbox_directory": sandbox.path(), "cache_directory": folder.path().join("cache"),
+            "items": [{
+                "uri": {"value": format!("http://{address}/a.tgz{query}"), "executable": false, "extract": true, "output_file": output_file},
+                "action": cache_filename.map_or("BYPASS_CACHE", |_| "DOWNLOAD_AND_CACHE"), "cache_filename": cache_filename,
+            }],
+        });
+        let mut fetcher = program("mesos-fetcher");
+        fetcher.env("MESOS_FETCHER_INFO", info.to_string());
+        assert!(fetcher.status().await.unwrap().success());
+        let expected: Vec<_> = expected.split(' ').collect();
+        assert_eq!(
+            std::fs::read_dir(&sandbox).unwrap().count(),
+            expected.len(),
+            "{info}"
+        );
+        for file in expected {
+            let content = std::fs::read(sandbox.path().join(file)).unwrap();
+            assert_eq!(content == b"text", file == "file", "{info}");
+        }
+    }
     assert!(folder.path().join("cache/c1-a.tgz").exists());
 }
