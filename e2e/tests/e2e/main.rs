@@ -8,10 +8,12 @@ mod endpoints;
 mod guard;
 mod install;
 mod marathon_app;
+mod master_output;
 mod network;
 mod pod_engine;
 mod rollout;
 mod soak;
+mod unprivileged;
 mod versions;
 
 /// Panics unless the message contains all of these words.

@@ -8,15 +8,22 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use mesoscloud_e2e::cloud::{fixed_node_ports, small_spec};
 use mesoscloud_e2e::command::kubectl;
+use mesoscloud_e2e::images::sample_images;
 use mesoscloud_e2e::marathon::Marathon;
 use mesoscloud_e2e::pod::pod_address;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Cloud, Context as _, Result, command, node, test};
 use serde_json::{Value, json};
 
-use crate::assert_contains_all;
 use crate::network::{Ports, start_client, wait_until_reaches};
+use crate::{assert_contains_all, unprivileged};
 
+/// The Docker client in the container of a slave's engine.
+pub const ENGINE_CLIENT: [&str; 3] = [
+    "/run/mesoscloud/docker-client",
+    "-H",
+    "unix:///run/docker-engine/docker.sock",
+];
 /// Prints the name of the app's program if the memory of the program counts for the container `$0`.
 const FIND_APP_IN_CGROUP: &str = r#"
     for process in $(pgrep -x httpd); do
@@ -31,6 +38,11 @@ fn apps_run_in_the_slaves_pods_and_end_with_them() -> Result {
         let cloud = Cloud::new(&fixture.cluster, &namespace, "podded");
         let mut settings = settings_with_pod_engine().await?;
         (settings["slaves"]["clusterDns"], settings["proxies"]["apps"]) = (json!(true), json!({}));
+        let has_own_marathon = sample_images()["marathon"]["implementation"] == "MesosCloud";
+        if has_own_marathon {
+            settings["marathon"]["appSecrets"] = json!("app-secrets");
+            unprivileged::create_secret(fixture, &namespace).await?;
+        }
         cloud.create(&small_spec(settings)).await?;
         let refused = cloud
             .wait_for_condition("Stalled", "True", "PodsForbidden")
@@ -64,6 +76,10 @@ fn apps_run_in_the_slaves_pods_and_end_with_them() -> Result {
         let spec = pod.spec.clone().context("a spec")?;
         let is_host_path = |volume: &k8s_openapi::api::core::v1::Volume| volume.host_path.is_some();
         assert!(spec.host_network.is_none() && !spec.volumes.iter().flatten().any(is_host_path));
+
+        if has_own_marathon {
+            unprivileged::run_app(fixture, &cloud).await?;
+        }
 
         // The proxies are published, so everybody may use the apps too. The slave itself is for its cloud and for frameworks.
         let ports = Ports::from([
@@ -142,14 +158,9 @@ async fn engine_containers(pod: &Pod) -> Result<Vec<String>> {
 
 /// Runs the Docker client for that engine.
 async fn engine_client(pod: &Pod, arguments: &[&str]) -> Result<String> {
-    let client = [
-        "/run/mesoscloud/docker-client",
-        "-H",
-        "unix:///run/docker-engine/docker.sock",
-    ];
     node::exec_in_container(
         &node::container_id(pod, "docker")?,
-        &[&client, arguments].concat(),
+        &[&ENGINE_CLIENT, arguments].concat(),
     )
     .await
 }

@@ -13,6 +13,7 @@ mod nodes;
 mod obstacles;
 mod pod_engine;
 mod proxy_users;
+mod readme;
 mod rollout;
 mod scaling;
 mod slaves;
