@@ -2,8 +2,10 @@
 
 use std::fmt::{Display, Formatter, Result as Written};
 
+use serde::{Deserialize, Serialize};
+
 /// A version, such as 1.11. Patch releases, such as 1.11.24, are treated the same.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Version(pub u32, pub u32);
 
 impl Version {

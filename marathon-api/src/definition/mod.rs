@@ -14,7 +14,7 @@ pub use self::checks::{CheckProtocol, CommandValue, HealthCheck, IpProtocol, Rea
 pub use self::container::{Container, ContainerKind, Docker, Fetch, Parameter};
 pub use self::network::{Labels, Network, NetworkMode, PortDefinition, PortMapping, PortProtocol};
 pub use self::resources::{Limit, ResourceLimits};
-pub use self::secret::{EnvValue, Secret, SecretRef};
+pub use self::secret::{EnvValue, SECRET_FILE_LABEL, Secret, SecretRef};
 pub use self::strategy::{Absence, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use self::volume::{DiskKind, PersistentVolume, Residency, Volume, VolumeMode};
 

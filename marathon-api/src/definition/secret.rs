@@ -4,6 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::MAX_SECRET_SOURCE_BYTES;
 
+/// The beginning of the Docker labels with the absolute paths of a task's secret files. The task's shell writes these files, so a cloud's
+/// slave creates them for a container whose user could not.
+pub const SECRET_FILE_LABEL: &str = "io.mesoscloud.secret-file.";
+
 /// A secret that an app declares.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -2,6 +2,7 @@
 #![allow(missing_docs, clippy::unwrap_used, clippy::panic)] // tests
 
 mod agent_supervisor;
+mod docker_wrapper;
 mod endless_responses;
 mod guard;
 mod haproxy_config;

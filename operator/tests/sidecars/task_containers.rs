@@ -148,6 +148,12 @@ async fn check(slave: &Slave) {
     let client = Path::new(&slave.path("docker-client")).to_owned();
     std::fs::write(&client, "#!/bin/sh\necho 26.1.5 1.45\n").unwrap();
     std::fs::set_permissions(&client, std::fs::Permissions::from_mode(0o755)).unwrap();
+    run_check(slave.work.path()).await;
+}
+
+/// Runs preflight's check in a directory that has Docker's socket and a client.
+pub async fn run_check(directory: &Path) {
+    let path = |name: &str| directory.join(name).display().to_string();
     let preflight = Command::new(env!("CARGO_BIN_EXE_mesoscloud-operator"))
         .args(["preflight", "check", "--containerizers", "docker"])
         .args([
@@ -158,9 +164,9 @@ async fn check(slave: &Slave) {
             "--resources",
             "cpus:1",
         ])
-        .args(["--work-dir", &slave.path(""), "--run-dir", &slave.path("")])
-        .args(["--docker-socket", &slave.path("docker.sock")])
-        .args(["--termination-log", &slave.path("termination-log")])
+        .args(["--work-dir", &path(""), "--run-dir", &path("")])
+        .args(["--docker-socket", &path("docker.sock")])
+        .args(["--termination-log", &path("termination-log")])
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .status();

@@ -11,8 +11,10 @@ use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 
 use super::container_ids::ContainerIds;
 use super::engine::Engine;
-use super::install::{CLIENT_REMEDY, DOCKER_CLIENT, PROGRAM, make_executable, unusable};
-use super::{dns, docker_wrapper, hostname, identity, image, work_folder};
+use super::install::{CLIENT_REMEDY, DOCKER_CLIENT, unusable};
+use super::wrapper::proxy_process;
+use super::wrapper::settings::Settings;
+use super::{dns, docker_client, hostname, identity, image, work_folder};
 
 /// File from which Kubernetes reads a container's termination message.
 pub const TERMINATION_LOG: &str = "/dev/termination-log";
@@ -135,27 +137,32 @@ async fn prepare_docker(options: &Check) -> Result<Option<Ipv4Addr>, PreflightFa
             CLIENT_REMEDY,
         ));
     }
-    let (client, api) = docker_wrapper::choose((engine.oldest, engine.newest), own, additional)?;
+    let (client, api) = docker_client::choose((engine.oldest, engine.newest), own, additional)?;
     println!("using the Docker client {} with API {api}", client.path.display());
-    let credentials = options.run_dir.join("docker-config");
-    let renew = format!(
-        "\"{}\" preflight credentials --to",
-        options.run_dir.join(PROGRAM).display()
-    );
-    let has_secrets = Path::new(PULL_SECRETS_DIR).exists();
     let gateway = engine.gateway().await;
-    let dns = dns_options(options, gateway);
-    let text = docker_wrapper::wrapper(
-        &client,
+    let own_addresses = hostname::own_addresses(&read("/proc/net/fib_trie"));
+    let is_outside = gateway.is_some_and(|gateway| !own_addresses.contains(&gateway));
+    let sees_peer = proxy_process::sees_peer(&options.docker_socket).await;
+    let settings = Settings {
+        client: client.path,
+        client_version: client.version,
         api,
-        has_secrets.then_some((&renew, &credentials)),
-        &dns,
-        &options.work_dir,
-    );
-    let wrapper = options.run_dir.join("docker");
-    fs::write(&wrapper, text)
-        .and_then(|()| make_executable(&wrapper))
-        .map_err(|error| unusable(&wrapper, &error))?;
+        has_pull_secrets: Path::new(PULL_SECRETS_DIR).exists(),
+        dns: dns_options(options, is_outside),
+        work_dir: options.work_dir.clone(),
+        // The peer may be a relay to an engine outside the node.
+        sees_containers: !is_outside
+            && sees_peer.map_err(|error| unusable(&options.docker_socket, &error))?,
+    };
+    if !settings.sees_containers {
+        println!(
+            "the slave cannot see Docker's processes, so a process of its own represents each container"
+        );
+        proxy_process::install(&options.work_dir)?;
+    }
+    settings
+        .install(&options.run_dir)
+        .map_err(|error| unusable(&options.run_dir, &error))?;
     // Normally the guard has already removed them, but not if the machine lost power.
     match remove_left_tasks(&engine, &options.work_dir).await {
         Ok(removed) => removed
@@ -166,13 +173,12 @@ async fn prepare_docker(options: &Check) -> Result<Option<Ipv4Addr>, PreflightFa
     Ok(gateway)
 }
 
-/// The DNS options for the containers of tasks. `gateway` is that of Docker's own network.
-fn dns_options(options: &Check, gateway: Option<Ipv4Addr>) -> Vec<String> {
+/// The DNS options for the containers of tasks. `is_outside`: whether Docker runs outside the node.
+fn dns_options(options: &Check, is_outside: bool) -> Vec<String> {
     if !options.cluster_dns {
         return Vec::new();
     }
-    let own = hostname::own_addresses(&read("/proc/net/fib_trie"));
-    if gateway.is_some_and(|gateway| !own.contains(&gateway)) {
+    if is_outside {
         println!(
             "tasks keep Docker's resolver, because Docker runs outside this node, where no Service can be reached"
         );

@@ -36,7 +36,7 @@ impl ContainerIds {
 }
 
 /// The directories of all runs of all executors, below a slave's work directory or below its `meta`.
-pub(super) fn runs(root: &Path) -> io::Result<Vec<PathBuf>> {
+pub fn runs(root: &Path) -> io::Result<Vec<PathBuf>> {
     let mut folders = vec![root.to_owned()];
     for below in ["slaves", "frameworks", "executors", "runs"] {
         let inner: io::Result<Vec<_>> = folders
@@ -49,7 +49,7 @@ pub(super) fn runs(root: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// The subfolders of a folder, without links such as `latest`; empty if the folder does not exist.
-fn subfolders(folder: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn subfolders(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,

@@ -9,7 +9,7 @@ use mesoscloud_common::cloud::version::Version;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::docker_wrapper::Client;
+use super::docker_client::Client;
 
 /// Folders with programs, because this process has no PATH.
 const PATH: [&str; 6] = [

@@ -1,9 +1,10 @@
 //! `preflight`: prepares a slave's pod before the slave starts, and reports everything that would prevent the start.
 //!
-//! - `docker_wrapper` and `image` look for the programs of the slave's image, and `install` adds others.
+//! - `docker_client` and `image` look for the programs of the slave's image, and `install` adds others.
 //! - `work_folder`, `container_ids` and `identity` read what the slave's previous life has left.
 //! - `processes` tells the slave's processes from those of its node or pod.
 //! - `engine` talks to Docker, and `hostname` finds where that publishes ports. `dns` has the resolver for its containers.
+//! - `wrapper` is what Mesos calls as `docker`.
 //! - `check` uses all of these before the slave starts, and `start` starts it.
 //! - `readiness` is the probe of the running slave.
 //! - `start_engine` and `credentials` are for the Docker engine in a slave's pod.
@@ -12,8 +13,7 @@ mod check;
 pub(super) mod container_ids;
 mod credentials;
 mod dns;
-mod docker_volumes;
-mod docker_wrapper;
+mod docker_client;
 pub(super) mod engine;
 mod hostname;
 mod identity;
@@ -24,7 +24,9 @@ mod readiness;
 mod start;
 mod start_engine;
 pub(super) mod work_folder;
+mod wrapper;
 
+use std::ffi::OsString;
 use std::fs;
 use std::future::pending;
 use std::net::{IpAddr, SocketAddr};
@@ -71,6 +73,21 @@ pub enum Preflight {
     /// Creates the configuration of the Docker client from the pull secrets in the slave's pod.
     Credentials {
         /// The target directory.
+        #[arg(long)]
+        to: PathBuf,
+    },
+    /// Runs a Docker command for Mesos.
+    Docker {
+        /// The directory that `check` has written to.
+        #[arg(long)]
+        run_dir: PathBuf,
+        /// Arguments of `docker`.
+        #[arg(last = true)]
+        args: Vec<OsString>,
+    },
+    /// Sends this container's network namespace to the process that represents a task on its slave.
+    SendNetwork {
+        /// The socket of that process.
         #[arg(long)]
         to: PathBuf,
     },
@@ -139,6 +156,12 @@ pub async fn run(command: Preflight) -> Result<(), String> {
         },
         Preflight::Credentials { to } => credentials::collect(Path::new(PULL_SECRETS_DIR), &to)
             .map_err(|error| install::unusable(&to, &error).message),
+        Preflight::Docker { run_dir, args } => wrapper::run(&run_dir, &args)
+            .await
+            .map_err(|error| error.to_string()),
+        Preflight::SendNetwork { to } => {
+            wrapper::proxy_process::send_network(&to).map_err(|error| install::unusable(&to, &error).message)
+        }
         Preflight::Start {
             run_dir,
             work_dir,

@@ -19,6 +19,8 @@ use super::image;
 const CGROUPS: &str = "/sys/fs/cgroup";
 /// Folder with the engine's images and containers.
 const DATA: &str = "/var/lib/docker";
+/// The engine's configuration, which an image or `podOverrides` can add.
+const CONFIGURATION: &str = "/etc/docker/daemon.json";
 /// With fewer free bytes, the engine does not start, and logs a misleading error.
 const LEAST_ROOM: usize = 1 << 20;
 /// Folder of the official image with an iptables for kernels without nf_tables.
@@ -39,6 +41,10 @@ pub fn start_engine(args: &[String]) -> PreflightFailure {
         None => Command::new("dockerd"),
     };
     command.args(args);
+    command.args(log_options(
+        args,
+        &fs::read_to_string(CONFIGURATION).unwrap_or_default(),
+    ));
     let path = env::var("PATH").unwrap_or_default();
     command.env("PATH", path_with_iptables(path, Path::new(LEGACY_IPTABLES)));
     // Packets from its containers that are longer than the pod's network allows would be lost.
@@ -65,6 +71,20 @@ pub fn start_engine(args: &[String]) -> PreflightFailure {
         format!("dockerd cannot be started: {}", command.exec()),
         "set spec.slaves.podEngine.image to an image that has it, such as the default",
     )
+}
+
+/// Limits Docker's own copy of each task's output, unless logs may be configured already: `dockerd` does not start if an option is also in
+/// its file, or does not suit the log driver.
+fn log_options(args: &[String], configuration: &str) -> &'static [&'static str] {
+    let mut settings = args.iter().map(String::as_str).chain([configuration]);
+    if settings.any(|text| {
+        ["log-driver", "log-opt", "--config-file"]
+            .iter()
+            .any(|name| text.contains(name))
+    }) {
+        return &[];
+    }
+    &["--log-opt=max-size=5m", "--log-opt=max-file=2"]
 }
 
 /// The failure if this folder's disk is full.
@@ -148,5 +168,20 @@ mod tests {
             "/kubepods.slice/pod1/c1"
         );
         assert_eq!(own_cgroup("1:name=systemd:/x\n0::/\n"), "/");
+    }
+
+    #[test]
+    fn logs_are_limited_unless_they_are_configured() {
+        for (argument, configuration, is_limited) in [
+            ("--log-level=warn", r#"{"debug": true}"#, true),
+            ("--log-driver=syslog", "", false),
+            ("--debug", r#"{"log-opts": {"max-size": "1g"}}"#, false),
+        ] {
+            assert_eq!(
+                !log_options(&[argument.to_owned()], configuration).is_empty(),
+                is_limited,
+                "{argument}"
+            );
+        }
     }
 }

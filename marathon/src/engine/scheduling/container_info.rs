@@ -1,7 +1,7 @@
 //! What Marathon tells Mesos of a task's container.
 
 use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::definition::{Container, ContainerKind, NetworkMode};
+use mesoscloud_marathon_api::definition::{Container, ContainerKind, NetworkMode, SECRET_FILE_LABEL};
 
 use crate::engine::tasks::ports::Assigned;
 use crate::engine::tasks::task::Task;
@@ -59,7 +59,12 @@ pub fn container_info(
                 .parameters
                 .iter()
                 .map(|it| (it.key.clone(), it.value.clone()));
-            let own = ("label".to_owned(), format!("MESOS_TASK_ID={}", task.id));
+            let files = app
+                .secret_files()
+                .filter(|(path, _)| path.starts_with('/'))
+                .enumerate();
+            let files = files.map(|(index, (path, _))| format!("{SECRET_FILE_LABEL}{index}={path}"));
+            let labels = files.chain([format!("MESOS_TASK_ID={}", task.id)]);
             DockerInfo {
                 image: docker.image.clone(),
                 network: match network.map(|network| network.mode) {
@@ -69,7 +74,7 @@ pub fn container_info(
                 },
                 port_mappings,
                 parameters: parameters
-                    .chain([own])
+                    .chain(labels.map(|label| ("label".to_owned(), label)))
                     .map(|(key, value)| KeyValue { key, value })
                     .collect(),
                 privileged: docker.privileged,

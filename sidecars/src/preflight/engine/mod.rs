@@ -1,5 +1,8 @@
 //! A client for the part of Docker's API that preflight and the guards need.
 
+mod files;
+pub mod objects;
+
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
@@ -10,8 +13,10 @@ use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 use mesoscloud_common::cloud::version::Version;
 use mesoscloud_common::http;
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use self::objects::{Container, Image, ListedContainer};
 use super::container_ids::ContainerIds;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -42,13 +47,8 @@ impl Engine {
             )
         };
         let connected = async {
-            let http = http::client_builder()
-                .unix_socket(socket)
-                .timeout(REQUEST_TIMEOUT)
-                .read_timeout(REQUEST_TIMEOUT)
-                .build()
-                .map_err(|error| http::cause(&error))?;
-            let version = fetch(http.get("http://docker/version")).await?;
+            let http = client(socket)?;
+            let version: Value = fetch(http.get("http://docker/version")).await?;
             let api = |key: &str| version[key].as_str().and_then(Version::parse);
             let newest = api("ApiVersion").ok_or("it does not report its API version")?;
             Ok(Self {
@@ -61,9 +61,54 @@ impl Engine {
         connected.await.map_err(failure)
     }
 
+    /// The engine at this socket, which is known to support this version of the API.
+    pub fn with_api(socket: &Path, api: Version) -> Result<Self, String> {
+        Ok(Self {
+            http: client(socket)?,
+            oldest: api,
+            newest: api,
+        })
+    }
+
+    pub async fn container(&self, name: &str) -> Result<Container, String> {
+        fetch(self.request(Method::GET, &format!("containers/{name}/json"))).await
+    }
+
+    /// Whether a container exists and runs.
+    pub async fn is_running(&self, name: &str) -> Result<bool, String> {
+        let response = send(self.request(Method::GET, &format!("containers/{name}/json"))).await?;
+        Ok(response.status() != StatusCode::NOT_FOUND && parse::<Container>(response).await?.state.running)
+    }
+
+    /// Sends a signal to a container, unless it has exited.
+    pub async fn signal(&self, name: &str, signal: &str) -> Result<(), String> {
+        let kill = self.request(Method::POST, &format!("containers/{name}/kill"));
+        unless_gone(kill.query(&[("signal", signal)])).await
+    }
+
+    pub async fn image(&self, name: &str) -> Result<Image, String> {
+        fetch(self.request(Method::GET, &format!("images/{name}/json"))).await
+    }
+
+    /// The ids of the images that no container has, not even a stopped one.
+    pub async fn unused_images(&self) -> Result<Vec<String>, String> {
+        let images: Vec<Image> = fetch(self.request(Method::GET, "images/json")).await?;
+        let containers: Vec<ListedContainer> =
+            fetch(self.request(Method::GET, "containers/json?all=true")).await?;
+        let ids = images.into_iter().map(|image| image.id);
+        Ok(ids
+            .filter(|id| containers.iter().all(|it| it.image_id != *id))
+            .collect())
+    }
+
+    /// Removes an image with all its tags, unless a container has started with it.
+    pub async fn remove_image(&self, id: &str) -> Result<(), String> {
+        unless_gone(self.request(Method::DELETE, &format!("images/{id}?force=true"))).await
+    }
+
     /// The gateway of Docker's own network, which is an address of its host; `None` if that network is disabled.
     pub async fn gateway(&self) -> Option<Ipv4Addr> {
-        let network = fetch(self.request(Method::GET, "networks/bridge")).await.ok()?;
+        let network: Value = fetch(self.request(Method::GET, "networks/bridge")).await.ok()?;
         let mut subnets = network["IPAM"]["Config"].as_array()?.iter();
         subnets.find_map(|subnet| subnet["Gateway"].as_str()?.parse().ok())
     }
@@ -72,18 +117,12 @@ impl Engine {
     pub async fn remove_tasks(&self, ids: &ContainerIds) -> Result<Vec<String>, String> {
         let filters = json!({"name": ["mesos-"]}).to_string();
         let list = self.request(Method::GET, "containers/json");
-        let containers = fetch(list.query(&[("all", "true"), ("filters", &filters)])).await?;
-        let tasks = containers
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(|container| {
-                let mut names = container["Names"].as_array()?.iter();
-                names.find_map(|name| {
-                    let name = name.as_str()?.strip_prefix('/')?;
-                    ids.include(name).then(|| name.to_owned())
-                })
-            });
+        let containers: Vec<ListedContainer> =
+            fetch(list.query(&[("all", "true"), ("filters", &filters)])).await?;
+        let tasks = containers.iter().filter_map(|container| {
+            let mut names = container.names.iter().filter_map(|name| name.strip_prefix('/'));
+            names.find(|name| ids.include(name)).map(str::to_owned)
+        });
         try_join_all(tasks.map(|name| self.remove(name))).await
     }
 
@@ -92,7 +131,8 @@ impl Engine {
         let stop = self.request(Method::POST, &format!("{container}/stop"));
         unless_gone(stop.query(&[("t", GRACE)])).await?;
         let remove = self.request(Method::DELETE, &container);
-        unless_gone(remove.query(&[("force", true)])).await?;
+        // With its anonymous volumes, as Mesos removes a container.
+        unless_gone(remove.query(&[("force", true), ("v", true)])).await?;
         Ok(name)
     }
 
@@ -102,21 +142,43 @@ impl Engine {
     }
 }
 
-async fn fetch(request: RequestBuilder) -> Result<Value, String> {
-    let answer = request.send().await.map_err(|error| http::cause(&error))?;
-    if !answer.status().is_success() {
-        return Err(refusal(answer).await);
+fn client(socket: &Path) -> Result<Client, String> {
+    let builder = http::client_builder()
+        .unix_socket(socket)
+        .timeout(REQUEST_TIMEOUT)
+        .read_timeout(REQUEST_TIMEOUT);
+    builder.build().map_err(|error| http::cause(&error))
+}
+
+async fn send(request: RequestBuilder) -> Result<Response, String> {
+    request.send().await.map_err(|error| http::cause(&error))
+}
+
+async fn successful(response: Response) -> Result<Response, String> {
+    if response.status().is_success() {
+        return Ok(response);
     }
-    answer.json().await.map_err(|error| http::cause(&error))
+    Err(refusal(response).await)
+}
+
+async fn parse<T: DeserializeOwned>(response: Response) -> Result<T, String> {
+    successful(response)
+        .await?
+        .json()
+        .await
+        .map_err(|error| http::cause(&error))
+}
+
+async fn fetch<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, String> {
+    parse(send(request).await?).await
 }
 
 /// Changes a container, unless it is already stopped, already gone, or being removed.
 async fn unless_gone(request: RequestBuilder) -> Result<(), String> {
-    let answer = request.send().await.map_err(|error| http::cause(&error))?;
+    let answer = send(request).await?;
     match answer.status() {
         StatusCode::NOT_MODIFIED | StatusCode::NOT_FOUND | StatusCode::CONFLICT => Ok(()),
-        status if status.is_success() => Ok(()),
-        _ => Err(refusal(answer).await),
+        _ => successful(answer).await.map(drop),
     }
 }
 
