@@ -5,6 +5,7 @@ use std::time::Duration;
 use mesoscloud_marathon_api::time::Timestamp;
 
 use crate::engine::effects::{Effects, Key};
+use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::state::State;
 use crate::engine::tasks::health::Health;
 use crate::engine::tasks::task::Task;
@@ -46,21 +47,23 @@ impl State {
         self.wants_all_offers = self.roles().len() > 1 || self.reservations.values().next().is_some();
         self.reconciled_at = is_new.then_some(Timestamp::EPOCH);
         self.agents.clear();
-        self.tasks
-            .values_mut()
-            .flat_map(|task| &mut task.health)
-            .for_each(Health::forget_failures);
+        for task in self.tasks.values_mut() {
+            task.health.iter_mut().for_each(Health::forget_failures);
+            // The original Marathon and earlier releases do not store it with the task.
+            if let Some(app) = self.apps.get(&task.app).filter(|app| !is_outdated(app, task)) {
+                task.grace_period_seconds = task.grace_period_seconds.or(app.task_kill_grace_period_seconds);
+            }
+        }
         // The leader before may have stored these changes, but not made the calls. And only the master knows the results of its checks.
+        let killed = self.tasks.values().filter(|task| task.killed_at.is_some());
+        for id in killed.map(|task| task.id.clone()).collect::<Vec<_>>() {
+            self.kill_task(&id);
+        }
         let is_open = |task: &&Task| {
             let is_checked = task.checks.iter().any(|check| !check.is_made_by_marathon());
             is_new || !task.is_running() || task.killed_at.is_some() || is_checked && task.healthy().is_none()
         };
         let open: Vec<&Task> = self.tasks.values().filter(is_open).collect();
-        for task in open.iter().filter(|task| task.killed_at.is_some()) {
-            self.effects.calls.push(Call::Kill {
-                kill: task.reference(),
-            });
-        }
         ask_for_tasks(&mut self.effects, &open);
     }
 

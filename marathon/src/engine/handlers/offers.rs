@@ -239,6 +239,7 @@ impl State {
             endpoints: ports::endpoints(app, &share.ports),
             ports: share.ports,
             checks: app.health_checks.clone(),
+            grace_period_seconds: app.task_kill_grace_period_seconds,
             health: vec![Health::pending(); app.health_checks.len()],
             readiness: readiness::checked_port(app).map(|_| Box::default()),
             staged_at: self.now,

@@ -11,7 +11,7 @@ use crate::engine::state::State;
 use crate::engine::tasks::task::Task;
 use crate::mesos::{Call, TaskState};
 
-/// A kill is repeated if the task has not ended after this time.
+/// A kill is repeated if the task has not ended this long after its grace period.
 const KILL_RETRY_INTERVAL: Duration = Duration::from_secs(15);
 /// How often all apps are looked at, whether or not something has happened to them.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(60);
@@ -29,7 +29,7 @@ impl State {
         // Without a master, nothing is known of any task.
         if let Some(registered_at) = self.registered_at {
             let is_late = |task: &&Task| match task.killed_at {
-                Some(at) => now.since(at) >= KILL_RETRY_INTERVAL,
+                Some(at) => now.since(at) >= task.grace_period().saturating_add(KILL_RETRY_INTERVAL),
                 None => {
                     task.is_staging()
                         && now.since(task.staged_at.max(registered_at)) >= self.rules.launch_timeout
@@ -53,18 +53,29 @@ impl State {
         self.settle();
     }
 
-    /// Asks the master to kill a task. What follows is decided when it has ended.
+    /// Asks the master to kill a task, unless it is in its grace period. What follows is decided when it has ended.
     pub fn kill_task(&mut self, id: &str) {
         let Some(task) = self.tasks.get_mut(id) else {
             return;
         };
+        if task
+            .killed_at
+            .is_some_and(|at| self.now.since(at) < task.grace_period())
+        {
+            return;
+        }
+        task.is_kill_lost = self.registered_at.is_none() || task.unreachable_since.is_some();
         self.effects.calls.push(Call::Kill {
             kill: task.reference(),
         });
-        if task.killed_at.replace(self.now).is_some() {
+        let is_repeated = task.killed_at.replace(self.now).is_some();
+        // The next leader has to know when the grace period has begun.
+        if !is_repeated || !task.grace_period().is_zero() {
+            self.effects.changed.insert(Key::Tasks(task.app.clone()));
+        }
+        if is_repeated {
             return;
         }
-        self.effects.changed.insert(Key::Tasks(task.app.clone()));
         // The original announces the instance's new goal by repeating its condition.
         self.effects.announce(task, task.state.into());
         if self.rules.announces_killing && task.unreachable_since.is_none() {

@@ -10,6 +10,7 @@ use std::fmt::{self, Write as _};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::definition::ContainerKind;
 use mesoscloud_marathon_api::error::excerpt;
 
 use crate::mesos::{CommandInfo, Secret, SecretData, Variable};
@@ -19,6 +20,8 @@ use crate::mesos::{CommandInfo, Secret, SecretData, Variable};
 pub const MAX_TASK_SECRET_BYTES: usize = 64 << 10;
 /// How many bytes they can take in that JSON, which leaves room for the app's other variables.
 const MAX_ESCAPED_BYTES: usize = 96 << 10;
+/// How many bytes they can take in that JSON for a task outside Docker: Mesos' command executor passes them twice in one argument.
+const MAX_ESCAPED_COMMAND_BYTES: usize = 61 << 10;
 /// The beginning of the variables that carry files.
 const FILE_VARIABLE: &str = "MARATHON_SECRET_FILE_";
 
@@ -112,9 +115,13 @@ impl Secrets {
                  counts as four"
             ));
         }
-        if values.flatten().copied().map(escaped_length).sum::<usize>() > MAX_ESCAPED_BYTES {
+        let limit = match app.container_kind() {
+            Some(ContainerKind::Docker) => MAX_ESCAPED_BYTES,
+            _ => MAX_ESCAPED_COMMAND_BYTES,
+        };
+        if values.flatten().copied().map(escaped_length).sum::<usize>() > limit {
             return Err(format!(
-                "the secrets of a task can have at most {MAX_ESCAPED_BYTES} bytes in total when they are escaped as JSON"
+                "the secrets of this task can have at most {limit} bytes in total when they are escaped as JSON"
             ));
         }
         Ok(secrets)
@@ -275,9 +282,18 @@ mod tests {
 
     #[test]
     fn a_secret_that_cannot_reach_the_task_is_named() {
-        let variable = app(json!({"env": {"A": {"secret": "s"}}}));
-        let file = with_file("pw", json!({}));
+        let variable = app(json!({"env": {"A": {"secret": "s"}}, "container": {"docker": {"image": "i"}}}));
+        let file = app(
+            json!({"container": {"docker": {"image": "i"}, "volumes": [{"containerPath": "pw", "secret": "s"}]}}),
+        );
+        let command = with_file("pw", json!({}));
         for (app, value, expected) in [
+            (&command, Ok(vec![b'a'; 60 << 10]), ""),
+            (
+                &command,
+                Ok((0..=255).cycle().take(20_000).collect()),
+                "62464 bytes",
+            ),
             (&variable, Ok(vec![b'a'; MAX_TASK_SECRET_BYTES]), ""),
             (&variable, Ok(vec![b'\n'; MAX_ESCAPED_BYTES / 2]), ""),
             (

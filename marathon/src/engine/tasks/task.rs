@@ -1,5 +1,7 @@
 //! One task, as Marathon stores it in ZooKeeper and shows it in its API.
 
+use std::time::Duration;
+
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::definition::HealthCheck;
 use mesoscloud_marathon_api::shared::Shared;
@@ -58,6 +60,12 @@ pub struct Task {
     /// When it was last killed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub killed_at: Option<Timestamp>,
+    /// Whether that kill cannot have reached the task, because there was no master, or its agent was unreachable.
+    #[serde(skip)]
+    pub is_kill_lost: bool,
+    /// The `taskKillGracePeriodSeconds` of the app's version, which may be gone when the task is killed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grace_period_seconds: Option<u64>,
     /// Since when its agent is unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unreachable_since: Option<Timestamp>,
@@ -135,6 +143,17 @@ pub struct TaskView<'a> {
 }
 
 impl Task {
+    /// How long the task may take to exit after its last kill. Mesos' Docker executor sends SIGTERM for each kill, and many programs exit at
+    /// once on the second, so the kill is not repeated in this time.
+    pub fn grace_period(&self) -> Duration {
+        let may_be_signalled = self.started_at.is_some() && !self.is_kill_lost;
+        Duration::from_secs(
+            self.grace_period_seconds
+                .filter(|_| may_be_signalled)
+                .unwrap_or(0),
+        )
+    }
+
     /// An id for a new task of an app.
     pub fn new_id(app: &App, random: &mut StdRng) -> String {
         let id = uuid::Builder::from_random_bytes(random.random()).into_uuid();

@@ -9,7 +9,7 @@ use crate::engine::{Rules, State};
 use crate::mesos::TaskState;
 
 /// A Marathon that is registered and has these apps.
-fn marathon(apps: &Value) -> State {
+pub(super) fn marathon(apps: &Value) -> State {
     let mut state = State::new(Rules {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
@@ -22,18 +22,18 @@ fn marathon(apps: &Value) -> State {
     state
 }
 
-fn handle(state: &mut State, event: Value) {
+pub(super) fn handle(state: &mut State, event: Value) {
     state.handle_event(serde_json::from_value(event).unwrap());
 }
 
-fn put(state: &mut State, apps: &Value) {
+pub(super) fn put(state: &mut State, apps: &Value) {
     let update = json!({"apps": apps});
     let changed = state.change("/", false, |root| Ok(root.update_group("/", &update)?));
     changed.unwrap();
 }
 
 /// The calls of one type that Marathon makes now.
-fn calls(state: &mut State, kind: &str) -> Vec<Value> {
+pub(super) fn calls(state: &mut State, kind: &str) -> Vec<Value> {
     state.settle();
     let calls = state.take_effects().calls;
     let calls = calls.iter().map(|call| json!(call));
@@ -41,7 +41,7 @@ fn calls(state: &mut State, kind: &str) -> Vec<Value> {
 }
 
 /// Lets so many seconds pass, and returns how many calls of one type Marathon makes meanwhile.
-fn count_calls(state: &mut State, seconds: usize, kind: &str) -> usize {
+pub(super) fn count_calls(state: &mut State, seconds: usize, kind: &str) -> usize {
     let counts = (0..seconds).map(|_| {
         state.now = state.now + Duration::from_secs(1);
         state.tick();
@@ -61,7 +61,7 @@ fn agent(number: usize) -> Value {
 }
 
 /// Offers one agent, and returns the tasks that are launched.
-fn offer(state: &mut State) -> Vec<Value> {
+pub(super) fn offer(state: &mut State) -> Vec<Value> {
     handle(state, json!({"type": "OFFERS", "offers": {"offers": [agent(0)]}}));
     let accepted = calls(state, "ACCEPT");
     let launched = accepted
@@ -256,7 +256,7 @@ fn tasks_are_looked_for_on_an_agent_that_comes_back() {
 }
 
 /// Launches the tasks that fit one offer, and lets them run.
-fn start(state: &mut State) -> Vec<Value> {
+pub(super) fn start(state: &mut State) -> Vec<Value> {
     let tasks = offer(state);
     for task in &tasks {
         update(state, task, "TASK_RUNNING");
