@@ -26,7 +26,7 @@ const PAGE_STAYS: &str = "http-request set-query jsonp=(function(s)%%7Breturn(Ob
 /// `/redirect` leads to the leader's own name, which only the cluster can resolve. The leader answers here too.
 const REDIRECT_STAYS: &str = r"http-response replace-header Location ^//[^/]+(.*)$ //%[var(txn.host)]\1";
 
-/// Frontend and backend.
+/// Frontend and backends. The response rules of the first section apply to both backends.
 ///
 /// - Only a leader that has recovered its registry answers the check with 405 (403 when frameworks must
 ///   authenticate); a standby says 307, a recovering leader 503 (Mesos 0.28.1, http.cpp:341–355).
@@ -56,7 +56,7 @@ pub fn sections(servers: &[Server], leader: Option<&str>, access: Access) -> Str
     let no_leader = no_leader_response("No Mesos master leads at the moment.");
     let patient_check = patient_check();
     format!(
-        "frontend mesos
+        "listen {MESOS_BACKEND}
     mode http
 {bind}    option httplog
     timeout client 1h
@@ -66,10 +66,6 @@ pub fn sections(servers: &[Server], leader: Option<&str>, access: Access) -> Str
     {PAGE_STAYS}
     {REDIRECT_STAYS}
     use_backend {MESOS_CHANGES_BACKEND} if !{{ {HARMLESS} }}
-    default_backend {MESOS_BACKEND}
-
-backend {MESOS_BACKEND}
-    mode http
     balance first
     timeout server 1h
     {patient_check}
@@ -88,8 +84,6 @@ backend {MESOS_CHANGES_BACKEND}
     timeout server 1h
     retries {RETRIES}
     option http-server-close
-    http-response return {no_leader} if {{ srv_name hold }}
-    http-response set-header X-Mesoscloud-Server %s
     http-error {no_leader}
 {changed}{hold_backup}"
     )

@@ -22,6 +22,9 @@
 //!   served for up to a second. The agent's idle connection shows it within milliseconds, so this only happens
 //!   while the agent is dead. A single request in between takes the server down, because each of its tries is a
 //!   failed connection (`on-error mark-down`).
+//!
+//! From 3.3 on, two sections must not have the same name. The names are labels of released metrics, so a frontend and a backend that share
+//! one are a single `listen` section.
 
 mod access;
 pub mod apps;
@@ -218,6 +221,30 @@ mod tests {
                     "{kind:?}"
                 );
             }
+        }
+    }
+
+    /// HAProxy 3.3 and newer do not start otherwise.
+    #[test]
+    fn every_section_has_a_name_of_its_own() {
+        let mut routing = apps::Routing::default();
+        for (port, name) in [(80, "hosts:80:http"), (81, "stats:81:tcp")] {
+            routing.ports.insert(port, apps::Backend::parse(name).unwrap());
+        }
+        let base = apps::config(plain(Kind::Apps, &[], None).state, AppsSettings::default()).cfg;
+        let of_apps = routing.config(&base, RUN_DIR.as_ref(), "", true, |_| apps::Servers::new());
+        let others = [Kind::Mesos, Kind::Marathon, Kind::ZooKeeper].map(|kind| plain(kind, &[], None).cfg);
+        for cfg in others.iter().chain([&of_apps]) {
+            let mut names = Vec::new();
+            for line in cfg.lines() {
+                if let ["frontend" | "backend" | "listen" | "defaults", name, ..] =
+                    line.split(' ').collect::<Vec<_>>()[..]
+                {
+                    assert!(!names.contains(&name), "{line}");
+                    names.push(name);
+                }
+            }
+            assert!(names.len() > 1, "{cfg}");
         }
     }
 

@@ -32,16 +32,12 @@ pub fn sections(servers: &[Server], is_foreign: bool) -> String {
     };
     let servers = server_lines(servers, None, |_| DOWN_AT_ONCE.to_owned());
     format!(
-        "frontend zookeeper
+        "listen {ZOOKEEPER_BACKEND}
     mode tcp
     bind :{ZOOKEEPER_PORT}
     maxconn {MOST_CLIENTS}
     option tcplog
     timeout client 2m
-    default_backend {ZOOKEEPER_BACKEND}
-
-backend {ZOOKEEPER_BACKEND}
-    mode tcp
     balance leastconn
     timeout connect {connect_timeout}ms
     timeout server 2m
