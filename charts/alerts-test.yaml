@@ -190,3 +190,21 @@ tests:
               summary: The last backup of MesosCloud estate/blue has failed, or has not run
               description: "`kubectl mesos status -n estate -c blue` shows the reason and the remedy."
               runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#backups-fail
+  - name: the disk of a slave fills up
+    interval: 1m
+    input_series:
+      - series: mesoscloud_cloud_slave_disk_almost_full{namespace="shop", name="blue"}
+        values: 0 1x10
+      # Its guard frees enough.
+      - series: mesoscloud_cloud_slave_disk_almost_full{namespace="shop", name="green"}
+        values: 0 1 1 0x10
+    alert_rule_test:
+      - {eval_time: 3m, alertname: MesosCloudSlaveDiskAlmostFull, exp_alerts: []}
+      - eval_time: 4m
+        alertname: MesosCloudSlaveDiskAlmostFull
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, name: blue}
+            exp_annotations:
+              summary: A slave of MesosCloud shop/blue may soon be evicted, because its disk is almost full
+              description: "`kubectl mesos status -n shop -c blue` shows the slave and the remedy."
+              runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#the-disk-of-a-slave-is-almost-full

@@ -1586,7 +1586,9 @@ spec:
                     - message: 'env must not set LIBPROCESS_IP, LIBPROCESS_PORT, MARATHON_HOSTNAME, MARATHON_MASTER, MARATHON_ZK, MESOS_CGROUPS_ROOT, MESOS_HOSTNAME, MESOS_IP, MESOS_MASTER, MESOS_PORT, MESOS_QUORUM, MESOS_WORK_DIR, MESOS_ZK, POD_NAME, ZOOCFGDIR: the operator derives them from the rest of the spec'
                       rule: self.all(variable, !(variable.name in ["LIBPROCESS_IP", "LIBPROCESS_PORT", "MARATHON_HOSTNAME", "MARATHON_MASTER", "MARATHON_ZK", "MESOS_CGROUPS_ROOT", "MESOS_HOSTNAME", "MESOS_IP", "MESOS_MASTER", "MESOS_PORT", "MESOS_QUORUM", "MESOS_WORK_DIR", "MESOS_ZK", "POD_NAME", "ZOOCFGDIR"]))
                   extraMounts:
-                    description: Additional files or directories of the node to mount in the slaves, such as a library that the image lacks.
+                    description: |-
+                      Additional files or directories of the node to mount in the slaves, such as a library that the image lacks. With
+                      `engine: Pod`, Docker gets them too, so that an app can name a `mountPath` as the `hostPath` of a volume.
                     items:
                       description: A file or directory of the node that is mounted in the slave.
                       properties:

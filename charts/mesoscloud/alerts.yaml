@@ -43,6 +43,16 @@ groups:
           summary: The last backup of MesosCloud {{ $labels.namespace }}/{{ $labels.name }} has failed, or has not run
           description: "`kubectl mesos status -n {{ $labels.namespace }} -c {{ $labels.name }}` shows the reason and the remedy."
           runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#backups-fail
+      - alert: MesosCloudSlaveDiskAlmostFull
+        # The slave's guard may still find images to remove.
+        expr: mesoscloud_cloud_slave_disk_almost_full == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: A slave of MesosCloud {{ $labels.namespace }}/{{ $labels.name }} may soon be evicted, because its disk is almost full
+          description: "`kubectl mesos status -n {{ $labels.namespace }} -c {{ $labels.name }}` shows the slave and the remedy."
+          runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#the-disk-of-a-slave-is-almost-full
       - alert: MesosCloudDiskAlmostFull
         # Only the disks of clouds: other programs have claims with such names, too.
         expr: >-

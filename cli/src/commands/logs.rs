@@ -23,8 +23,10 @@ const CONCURRENCY: usize = 16;
 const FIND: &str =
     r#"ls "$MESOS_WORK_DIR"/slaves/*/frameworks/*/executors/"$0"/runs/*/"$1" 2>/dev/null | head -n 1"#;
 
-/// Prints a file (`$0`) and what is added to it, until the standard input closes.
-const FOLLOW: &str = r#"tail -fc+1 "$0" & cat >/dev/null; kill $!"#;
+/// Prints a file (`$0`), after the part that the slave's guard has rotated out of it.
+const PRINT: &str = r#"cat "$0.1" 2>/dev/null; cat "$0""#;
+/// Prints a file (`$0`) with its rotated part, and then what is added to it, until the standard input closes.
+const FOLLOW: &str = r#"cat "$0.1" 2>/dev/null; tail -fc+1 "$0" & cat >/dev/null; kill $!"#;
 
 /// Options of `logs`.
 #[derive(Debug, Args)]
@@ -85,16 +87,16 @@ impl Logs {
                 .copy_output(slave, Component::Slave.container(), &follow, &mut stdout())
                 .await;
         }
-        let tail = ["tail", "-c+1", path];
+        let print = ["sh", "-c", PRINT, path];
         cloud
-            .copy_output(slave, Component::Slave.container(), &tail, &mut stdout())
+            .copy_output(slave, Component::Slave.container(), &print, &mut stdout())
             .await?;
         // Most programs write there why they fail.
         match path.strip_suffix("stdout") {
             Some(folder) if self.previous => {
-                let tail = ["tail", "-c+1", &format!("{folder}stderr")];
+                let print = ["sh", "-c", PRINT, &format!("{folder}stderr")];
                 cloud
-                    .copy_output(slave, Component::Slave.container(), &tail, &mut stderr())
+                    .copy_output(slave, Component::Slave.container(), &print, &mut stderr())
                     .await
             }
             _ => Ok(()),

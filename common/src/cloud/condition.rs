@@ -8,3 +8,5 @@ pub const RECONCILING: &str = "Reconciling";
 pub const STALLED: &str = "Stalled";
 /// The running operator would build other pods from the same spec than the one that created them.
 pub const UPDATE_AVAILABLE: &str = "UpdateAvailable";
+/// No slave with `engine: Pod` is close to being evicted for the disk space that it uses.
+pub const DISK_SPACE_AVAILABLE: &str = "DiskSpaceAvailable";

@@ -3,6 +3,7 @@
 pub mod backup;
 pub mod component;
 pub mod condition;
+pub mod disk_usage;
 pub mod finding;
 pub mod hash;
 pub mod message;

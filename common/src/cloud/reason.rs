@@ -82,6 +82,10 @@ pub const CRASH_LOOP: &str = "CrashLoop";
 pub const MARATHON_CANNOT_START: &str = "MarathonCannotStart";
 /// A disk is full.
 pub const DISK_FULL: &str = "DiskFull";
+/// The disk of a slave will soon be full.
+pub const SLAVE_DISK_ALMOST_FULL: &str = "SlaveDiskAlmostFull";
+/// No disk of a slave is almost full.
+pub const ENOUGH_DISK_SPACE: &str = "EnoughDiskSpace";
 /// Kubernetes creates no pods for a component, because a policy or a quota forbids it.
 pub const PODS_FORBIDDEN: &str = "PodsForbidden";
 /// A pod was evicted.

@@ -113,7 +113,8 @@ pub struct Slaves {
             .message("slaves.workDir cannot change: the slaves would forget the tasks they run")
     )]
     pub work_dir: String,
-    /// Additional files or directories of the node to mount in the slaves, such as a library that the image lacks.
+    /// Additional files or directories of the node to mount in the slaves, such as a library that the image lacks. With
+    /// `engine: Pod`, Docker gets them too, so that an app can name a `mountPath` as the `hostPath` of a volume.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub extra_mounts: Vec<HostMount>,

@@ -157,7 +157,7 @@ async fn engine_containers(pod: &Pod) -> Result<Vec<String>> {
 }
 
 /// Runs the Docker client for that engine.
-async fn engine_client(pod: &Pod, arguments: &[&str]) -> Result<String> {
+pub async fn engine_client(pod: &Pod, arguments: &[&str]) -> Result<String> {
     node::exec_in_container(
         &node::container_id(pod, "docker")?,
         &[&ENGINE_CLIENT, arguments].concat(),

@@ -1,15 +1,19 @@
 //! Answers the questions of a plan, by asking the API server, guards, masters and Marathons.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use futures::future::{join, join_all, try_join};
+use futures::StreamExt as _;
+use futures::future::{join, join_all, ready, try_join};
+use futures::stream::iter;
 use k8s_openapi::api::core::v1::PersistentVolume;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::api::storage::v1::StorageClass;
 use kube::api::ListParams;
 use kube::{Api, Client};
 use mesoscloud_common::cloud::component::Component;
+use mesoscloud_common::cloud::disk_usage::{DISK_PATH, DiskUsage};
 use mesoscloud_common::cloud::message;
 use mesoscloud_common::cloud::names::{COMPONENT_LABEL, CloudId, INSTANCE_LABEL, SELECTOR};
 use mesoscloud_common::cloud::ownership::cloud_of;
@@ -37,6 +41,10 @@ use crate::status::missing_pods::last_refusal;
 const GUARD_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time limit for the answer of a master or a Marathon, which can be long. Passes do not wait for it.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the slaves' disk usage is not requested again. A cloud can have many slaves, and many reconciliations in a row.
+const DISK_USAGE_LIFETIME: Duration = Duration::from_secs(20);
+/// How many guards of slaves are asked at once.
+const CONCURRENT_GUARDS: usize = 16;
 /// How many events about a workload are read. Kubernetes merges those that repeat.
 const EVENTS: usize = 1000;
 /// How many apps' last failure is requested. One is enough to know that no task can run.
@@ -94,6 +102,18 @@ impl Pass<'_> {
             }
             Question::ReplicasVote(guards) => {
                 answers.replicas_vote = Some(join_all(guards.into_iter().map(replica_votes)).await);
+            }
+            Question::DiskUsage(guards) => {
+                let inquiry = ctx.memories.of(object, |memory| memory.disk_usage.clone());
+                let mut known = inquiry
+                    .last()
+                    .filter(|(at, _)| at.elapsed() < DISK_USAGE_LIFETIME);
+                if known.is_none() {
+                    known = inquiry
+                        .answer_to(async { Some((Instant::now(), disk_usage(guards).await)) })
+                        .await;
+                }
+                answers.disk_usage = Some(known.map(|(_, usage)| usage).unwrap_or_default());
             }
             Question::WaitingApps(marathon) => {
                 let inquiry = ctx.memories.of(object, |memory| memory.waiting_apps.clone());
@@ -181,6 +201,18 @@ async fn replica_votes(guard: SocketAddr) -> Option<bool> {
         .ok()?
         .ok()?;
     Some(*word == *VOTING.as_bytes())
+}
+
+async fn disk_usage(guards: BTreeMap<String, SocketAddr>) -> BTreeMap<String, DiskUsage> {
+    let requests = iter(guards).map(|(pod, guard)| async move {
+        let response = timeout(GUARD_TIMEOUT, get(guard, DISK_PATH)).await.ok()?.ok()?;
+        Some((pod, message::read(&response).ok()?))
+    });
+    requests
+        .buffer_unordered(CONCURRENT_GUARDS)
+        .filter_map(ready)
+        .collect()
+        .await
 }
 
 /// How many replicas vote, according to the guard that knows most of them; 0 if they are not enough for a new leader.

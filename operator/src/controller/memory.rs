@@ -4,9 +4,11 @@
 use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Instant;
 
 use kube::Resource as _;
 use kube::runtime::reflector::ObjectRef;
+use mesoscloud_common::cloud::disk_usage::DiskUsage;
 use mesoscloud_common::cloud::reason;
 use mesoscloud_common::election::watch::Watch;
 use mesoscloud_common::lock;
@@ -25,6 +27,8 @@ pub struct Memory {
     pub elections: Watch,
     /// The user with which its Marathon is registered, while these pods of the master and Marathon run.
     pub registered_user: Inquiry<([String; 2], String)>,
+    /// How full the disks of its slaves were at this time.
+    pub disk_usage: Inquiry<(Instant, BTreeMap<String, DiskUsage>)>,
     /// The apps that wait at its Marathon.
     pub waiting_apps: Inquiry<Vec<WaitingApp>>,
     /// The framework of this leading Marathon, while the status has this id.

@@ -41,7 +41,7 @@ use crate::state::leaders::Leading;
 use crate::state::member::address;
 use crate::state::validate::{ValidatedCloud, validate};
 use crate::state::world::{Question, World};
-use crate::status::missing_pods;
+use crate::status::{Report, disk_space, missing_pods};
 
 /// Plans the next step towards the spec of a cloud that has members of its own; [`external::plan`] is for the others. Every plan starts from
 /// scratch: only what is stored in the cluster is remembered. Building the objects takes most of the time, so the next plans of a pass use what
@@ -93,7 +93,7 @@ fn next_step(
         if !now.is_empty() {
             world.require_current_members()?;
         }
-        let report = framework(object, world, &leading)?.added_to(built.report(object, &cloud, world));
+        let report = report(object, &cloud, world, &leading, built)?;
         return Ok(Step::Finish {
             replacements: now,
             report: Box::new(report.paused(&held_back)),
@@ -119,7 +119,7 @@ fn next_step(
         cloud.findings.extend(trouble);
         cloud.findings.extend(disks::find_small(&cloud, world));
     }
-    let mut report = framework(object, world, &leading)?.added_to(built.report(object, &cloud, world));
+    let mut report = report(object, &cloud, world, &leading, built)?;
     if replacement.lacks_node {
         report = report.without_turn();
     }
@@ -127,6 +127,22 @@ fn next_step(
         replacements: replacement.actions,
         report: Box::new(report),
     })
+}
+
+fn report(
+    object: &MesosCloud,
+    cloud: &ValidatedCloud,
+    world: &World,
+    leading: &Leading,
+    built: &Built,
+) -> Result<Report, Question> {
+    let (framework, disk_space) = (
+        framework(object, world, leading)?,
+        disk_space::condition(object, world)?,
+    );
+    Ok(framework
+        .added_to(built.report(object, cloud, world))
+        .with_disk_space(disk_space))
 }
 
 fn framework(object: &MesosCloud, world: &World, leading: &Leading) -> Result<Verdict, Question> {

@@ -31,6 +31,7 @@ pub struct Metrics {
     leader_changes: Family<Election, Counter>,
     ready: Family<Cloud, Gauge>,
     state_lost: Family<Cloud, Gauge>,
+    slave_disk_almost_full: Family<Cloud, Gauge>,
     backup_failing: Family<Cloud, Gauge>,
     backup_succeeded: Family<Cloud, Gauge>,
     apps: Apps,
@@ -105,6 +106,11 @@ impl Default for Metrics {
                 "cloud_state_lost",
                 "Whether Marathon has lost its state while its tasks run (1) or not (0)",
             ),
+            slave_disk_almost_full: register(
+                all,
+                "cloud_slave_disk_almost_full",
+                "Whether the disk of a slave with its own Docker engine is almost full (1) or not (0)",
+            ),
             backup_failing: register(
                 all,
                 "backup_failing",
@@ -154,11 +160,13 @@ impl Metrics {
         }
         let cloud = Cloud { namespace, name };
         self.ready.get_or_create(&cloud).set(now.is_ready().into());
-        let is_lost = now
-            .conditions
-            .iter()
-            .any(|condition| condition.reason == reason::STATE_LOST);
-        self.state_lost.get_or_create(&cloud).set(is_lost.into());
+        for (gauge, reason) in [
+            (&self.state_lost, reason::STATE_LOST),
+            (&self.slave_disk_almost_full, reason::SLAVE_DISK_ALMOST_FULL),
+        ] {
+            let holds = now.conditions.iter().any(|condition| condition.reason == reason);
+            gauge.get_or_create(&cloud).set(holds.into());
+        }
         if let Some(results) = &now.backup {
             let succeeded = results
                 .last_success
@@ -200,6 +208,7 @@ impl Metrics {
         for gauge in [
             &self.ready,
             &self.state_lost,
+            &self.slave_disk_almost_full,
             &self.backup_failing,
             &self.backup_succeeded,
         ] {

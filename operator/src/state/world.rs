@@ -16,6 +16,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::DynamicObject;
 use mesoscloud_common::cloud::component::Component;
+use mesoscloud_common::cloud::disk_usage::DiskUsage;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::names::{component_of, disk_of};
 use mesoscloud_common::cloud::version::Version;
@@ -198,6 +199,8 @@ pub enum Question {
     Votes(Vec<SocketAddr>),
     /// Whether the replica beside each of the guards at these addresses votes.
     ReplicasVote(Vec<SocketAddr>),
+    /// How full the disks of the slaves with these pod names are, according to their guards at these addresses.
+    DiskUsage(BTreeMap<String, SocketAddr>),
     /// Which apps wait for the leading Marathon, at this address, to start their tasks.
     WaitingApps(SocketAddr),
     /// As which user Marathon is registered with the leading master. That cannot change while both run.
@@ -281,6 +284,8 @@ pub struct Answers {
     pub votes: BTreeMap<Vec<SocketAddr>, usize>,
     /// To [`Question::ReplicasVote`]; `None` for a replica that does not answer.
     pub replicas_vote: Option<Vec<Option<bool>>>,
+    /// To [`Question::DiskUsage`], by the name of the pod. Guards that do not respond are left out.
+    pub disk_usage: Option<BTreeMap<String, DiskUsage>>,
     /// To [`Question::WaitingApps`]; unknown while Marathon has never answered.
     pub waiting_apps: Option<Known<Vec<WaitingApp>>>,
     /// To [`Question::Framework`].

@@ -10,6 +10,7 @@ mod backups;
 pub(crate) mod conditions;
 mod container_trouble;
 mod count;
+pub(crate) mod disk_space;
 pub(crate) mod endpoints;
 pub(crate) mod external;
 mod lasting;

@@ -10,7 +10,7 @@ use mesoscloud_crds::status::{Backups, Endpoint, Leaders, Members, TakeoverPhase
 use mesoscloud_crds::{MesosCloud, MesosCloudStatus};
 
 use super::backups::{self, keep_later};
-use super::conditions::{READY, RECONCILING, assess, stamp};
+use super::conditions::{Draft, READY, RECONCILING, assess, stamp};
 use super::count::{Count, count};
 use super::endpoints::endpoints;
 use super::lasting::wait_until_lasting;
@@ -37,6 +37,7 @@ pub struct Report {
     /// The id of Marathon's framework, if it is known and accepted.
     pub(super) framework: Option<String>,
     pub(super) backups: Option<Backups>,
+    pub(super) disk_space: Option<Draft>,
     pub(super) takeover: Option<TakeoverPhase>,
     /// The changes that are held back, if the cloud is paused.
     pub(super) held_back: Option<Vec<String>>,
@@ -127,6 +128,13 @@ impl Report {
         self
     }
 
+    /// The same report with the condition of the slaves' disks.
+    #[must_use]
+    pub(crate) fn with_disk_space(mut self, condition: Option<Draft>) -> Self {
+        self.disk_space = condition;
+        self
+    }
+
     /// The same report for a paused cloud, in which these actions are held back.
     #[must_use]
     pub fn paused(mut self, actions: &[Action]) -> Self {
@@ -177,6 +185,7 @@ impl Report {
             results
         });
         drafts.extend(backup.as_ref().map(backups::condition));
+        drafts.extend(self.disk_space.clone());
         if let Some(held_back) = &self.held_back {
             let message = match &held_back[..] {
                 [] => format!("paused by the annotation {PAUSED_ANNOTATION}; there are no pending changes"),

@@ -43,6 +43,7 @@ impl Simulation {
                 let known = if self.are_answers_late { 0 } else { voting };
                 answers.votes.insert(guards, known);
             }
+            Question::DiskUsage(_) => answers.disk_usage = Some(BTreeMap::new()),
             Question::ReplicasVote(guards) => answers.replicas_vote = Some(vec![None; guards.len()]),
             Question::WaitingApps(_) if self.are_answers_late => answers.waiting_apps = Some(Known::Unknown),
             Question::Versions { .. } if self.are_answers_late => {

@@ -19,10 +19,11 @@
 //! - `health` has the HTTP endpoints and metrics.
 //! - `withdrawal` deletes the nodes.
 //! - `patience`, `standstill`, `failing` and `idle_leader` end a leader that hangs.
-//! - `task_containers` cleans up after a slave.
+//! - `task_containers` cleans up after a slave, and `disk` frees the disk of one with its own Docker engine.
 //! - `zookeeper` answers for a ZooKeeper member.
 
 mod candidacies;
+mod disk;
 mod election_nodes;
 mod failing;
 mod health;
@@ -42,11 +43,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use clap::{Args, Subcommand};
+use futures::future::OptionFuture;
 use mesoscloud_common::cloud::names::{GUARD_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT};
 use mesoscloud_common::election::folders::Election;
 use mesoscloud_common::shutdown;
 use tokio::sync::watch;
 
+use self::disk::Disk;
 use self::election_nodes::ElectionNodes;
 use self::failing::Failing;
 use self::health::Status;
@@ -169,6 +172,12 @@ async fn candidate(options: Options, election: Election, ports: &[i32], master: 
 /// Guards a slave. A slave listens before it accepts tasks, so all tasks that exist when a connection is refused belong to a dead process.
 async fn slave(options: Slave) -> std::io::Result<()> {
     let neighbour = [options.address.socket()];
+    let disk = options.disk_limit.map(|limit| Disk {
+        work_dir: options.work_dir.clone(),
+        docker_socket: options.docker_socket.clone(),
+        limit,
+    });
+    let maintained = OptionFuture::from(disk.as_ref().map(|disk| disk.maintain(neighbour[0].ip())));
     let containers = TaskContainers::of(options);
     let (alive, life) = watch::channel(Life::Unknown);
     let watched = neighbour::watch(
@@ -184,6 +193,7 @@ async fn slave(options: Slave) -> std::io::Result<()> {
     tokio::select! {
         () = watched => Ok(()),
         () = containers.run() => Ok(()),
+        Some(()) = maintained => Ok(()),
         ended = stop_requested(life, containers.finish()) => ended,
     }
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use mesoscloud_common::cloud::disk_usage::DISK_LIMIT_VARIABLE;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -24,10 +25,13 @@ pub struct Slave {
     pub address: SlaveAddress,
     /// The slave's work directory.
     #[arg(long, env = "MESOS_WORK_DIR")]
-    work_dir: PathBuf,
+    pub work_dir: PathBuf,
     /// Docker's socket.
     #[arg(long, env = "MESOSCLOUD_DOCKER_SOCKET")]
-    docker_socket: PathBuf,
+    pub docker_socket: PathBuf,
+    /// For a slave with its own Docker engine, the disk space that the pod may use, in bytes. The guard then frees space.
+    #[arg(long, env = DISK_LIMIT_VARIABLE)]
+    pub disk_limit: Option<u64>,
 }
 
 pub struct TaskContainers {
@@ -113,6 +117,7 @@ mod tests {
             },
             work_dir: work.path().to_owned(),
             docker_socket: "/nowhere".into(),
+            disk_limit: None,
         });
         let start = |run: &str| {
             let runs = "slaves/S1/frameworks/F/executors/a/runs";

@@ -12,13 +12,12 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Command, id};
 
+use mesoscloud_common::cloud::disk_usage::DOCKER_DATA_DIR;
 use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 
 use super::image;
 
 const CGROUPS: &str = "/sys/fs/cgroup";
-/// Folder with the engine's images and containers.
-const DATA: &str = "/var/lib/docker";
 /// The engine's configuration, which an image or `podOverrides` can add.
 const CONFIGURATION: &str = "/etc/docker/daemon.json";
 /// With fewer free bytes, the engine does not start, and logs a misleading error.
@@ -28,7 +27,7 @@ const LEGACY_IPTABLES: &str = "/usr/local/sbin/.iptables-legacy";
 
 /// Starts `dockerd` with these arguments. Returns only if that fails.
 pub fn start_engine(args: &[String]) -> PreflightFailure {
-    if let Some(failure) = full_disk(Path::new(DATA)) {
+    if let Some(failure) = full_disk(Path::new(DOCKER_DATA_DIR)) {
         return failure;
     }
     // Process 1 inherits orphaned processes, and the engine would never reap them. If the pod shares its processes, Kubernetes does that.

@@ -6,7 +6,7 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::backup;
 use mesoscloud_common::cloud::component::Component;
-use mesoscloud_common::cloud::condition::UPDATE_AVAILABLE;
+use mesoscloud_common::cloud::condition::{DISK_SPACE_AVAILABLE, UPDATE_AVAILABLE};
 use mesoscloud_crds::status::{BackupResult, MesosCloudStatus};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use tokio::join;
@@ -98,6 +98,7 @@ fn whole(status: &MesosCloudStatus) -> Vec<Finding> {
             "Ready" => "the cloud is not ready",
             "Reconciling" => "the operator is changing the cloud",
             UPDATE_AVAILABLE => "an update is available for the cloud's pods",
+            DISK_SPACE_AVAILABLE => "a slave is running out of disk space",
             _ => return None,
         })
     };

@@ -1,6 +1,6 @@
 //! More of what [`crate::pod_engine`] proves.
 
-use mesoscloud_e2e::marathon::Marathon;
+use mesoscloud_e2e::marathon::{Marathon, web_app};
 use mesoscloud_e2e::pod::pod_address;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Result, node, test};
@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::try_join;
 
 use crate::assert_contains_all;
-use crate::pod_engine::{only_slave, settings_with_pod_engine};
+use crate::pod_engine::{engine_client, only_slave, settings_with_pod_engine};
 
 #[test]
 fn the_number_of_slaves_on_a_node_can_change() -> Result {
@@ -106,5 +106,73 @@ fn full_disks_are_reported_and_the_engine_is_replaced() -> Result {
         })
         .await?;
         cloud.wait_until_settled().await.map(drop)
+    })
+}
+
+/// Tables test what the guard decides. This shows that it may do so in a real pod, and that Kubernetes then has no reason to evict it.
+#[test]
+fn a_slave_frees_its_disk_and_warns_before_the_limit() -> Result {
+    test("pod_engine_lasting", async |fixture| {
+        let mut settings = settings_with_pod_engine().await?;
+        settings["slaves"]["resources"] = json!({"limits": {"ephemeral-storage": "400Mi"}});
+        settings["slaves"]["extraMounts"] =
+            json!([{"hostPath": "/kind", "mountPath": "/kind", "readOnly": true}]);
+        let cloud = fixture.run_small_cloud("lasting", settings).await?;
+        let marathon = Marathon::at_node_port(&fixture.cluster).await?;
+        let start = async |id: &str, script: &str| {
+            let mut app = web_app(id);
+            app["cmd"] = json!(format!(
+                "cd $MESOS_SANDBOX; {script}; cp /node/version health; exec httpd -f -p 8080"
+            ));
+            app["container"]["volumes"] =
+                json!([{"containerPath": "/node", "hostPath": "/kind", "mode": "RO"}]);
+            app["container"]["docker"]["parameters"] = json!([{"key": "user", "value": "1000"}]);
+            marathon.post(&app).await?;
+            marathon.wait_for_healthy_task(id, None).await
+        };
+        start("/finished", "head -c 20000000 /dev/zero >large").await?;
+        marathon.delete_app("/finished").await?;
+        // It prints more than the limit, of which Docker would keep a second copy.
+        let print =
+            "(for n in $(seq 45); do yes $(seq 200) | head -c 10000000; sleep 1; done; touch printed) & true";
+        let task = start("/verbose", print).await?;
+
+        let pod = only_slave(&cloud).await?;
+        let engine = node::container_id(&pod, "docker")?;
+        let shell = async |script: &str| node::exec_in_container(&engine, &["sh", "-ec", script]).await;
+        let megabytes = "$(du -smxc /var/lib/docker /var/lib/mesoscloud/*/*/* | tail -1 | cut -f1)";
+        let holds =
+            async |what: &str, script: &str| eventually(what, async || Ok(Ok(shell(script).await?))).await;
+        let find = "find /var/lib/mesoscloud -name";
+        holds(
+            "the output is rotated",
+            &format!("{find} printed | grep .; test {megabytes} -lt 80"),
+        )
+        .await?;
+        shell(&format!("{find} large | grep .; tar -cf /tmp/image /etc/passwd")).await?;
+        engine_client(&pod, &["import", "/tmp/image", "unused:1"]).await?;
+
+        shell(&format!(
+            "head -c $((380 - {megabytes}))M /dev/zero >/var/lib/docker/filler"
+        ))
+        .await?;
+        let warning = cloud
+            .wait_for_condition("DiskSpaceAvailable", "False", "SlaveDiskAlmostFull")
+            .await?;
+        assert_contains_all(&warning.message, &["lasting-slave-0", "ephemeral-storage"]);
+        assert_eq!(shell(&format!("{find} large")).await?, "");
+        eventually("only the image in use is left", async || {
+            let images = engine_client(&pod, &["images", "--format", "{{.Repository}}"]).await?;
+            Ok((images.trim() == "mesoscloud/testapp")
+                .then_some(())
+                .ok_or(images))
+        })
+        .await?;
+        shell("rm /var/lib/docker/filler").await?;
+        cloud
+            .wait_for_condition("DiskSpaceAvailable", "True", "EnoughDiskSpace")
+            .await?;
+        assert_eq!(marathon.tasks("/verbose").await?, [task]);
+        Ok(())
     })
 }

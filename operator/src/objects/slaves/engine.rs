@@ -1,6 +1,9 @@
 //! What a slave's pod needs to use the Docker engine that runs its tasks.
 
+use std::path::Path;
+
 use k8s_openapi::api::core::v1::ResourceRequirements;
+use mesoscloud_common::cloud::disk_usage::DOCKER_DATA_DIR;
 use mesoscloud_common::cloud::names::{POD_ENGINE_DIR, PULL_SECRETS_DIR};
 use mesoscloud_crds::spec::{Engine, Slaves};
 use serde_json::{Value, json};
@@ -51,10 +54,10 @@ pub struct DockerEngine {
 
 impl DockerEngine {
     /// The one that the spec selects.
-    pub fn of(spec: &Slaves, work_dir: &str) -> Self {
+    pub fn of(spec: &Slaves, work_dir: &str, extra_mounts: &[Value]) -> Self {
         match spec.engine {
             Engine::Node => Self::of_node(spec, work_dir),
-            Engine::Pod => Self::in_pod(spec, work_dir),
+            Engine::Pod => Self::in_pod(spec, work_dir, extra_mounts),
         }
     }
 
@@ -79,26 +82,32 @@ impl DockerEngine {
     }
 
     /// The engine's containers are its child processes, so the limits of its own container apply to them.
-    fn in_pod(spec: &Slaves, work_dir: &str) -> Self {
+    fn in_pod(spec: &Slaves, work_dir: &str, extra_mounts: &[Value]) -> Self {
         let socket = format!("{POD_ENGINE_DIR}/docker.sock");
         let socket_mount = json!({"name": "docker-run", "mountPath": POD_ENGINE_DIR});
         let mirrors = spec.pod_engine.registry_mirrors.iter();
         let mirrors = mirrors.map(|mirror| format!("--registry-mirror={mirror}"));
         let check = [PROGRAM, "preflight", "engine", "--socket", &socket];
+        let is_data = |path: &str| Path::new(path).starts_with(DOCKER_DATA_DIR);
+        let extra_mounts = extra_mounts
+            .iter()
+            .filter(|mount| !mount["mountPath"].as_str().is_some_and(is_data));
         let sidecar = json!({
             "name": "docker",
             "image": spec.pod_engine.image,
             "imagePullPolicy": spec.pod.image_pull_policy,
             "command": [PROGRAM, "preflight", "start-engine"],
-            "args": [format!("--host=unix://{socket}"), "--data-root=/var/lib/docker", mirrors.collect::<Vec<_>>()],
+            "args": [format!("--host=unix://{socket}"), format!("--data-root={DOCKER_DATA_DIR}"), mirrors.collect::<Vec<_>>()],
             "restartPolicy": "Always",
             "resources": spec.resources,
             "volumeMounts": [
                 {"name": "run", "mountPath": RUN_DIR, "readOnly": true},
                 // Sandboxes are mounted into the tasks' containers by the path that the slave knows.
                 {"name": WORK_VOLUME, "mountPath": work_dir},
-                {"name": "docker-data", "mountPath": "/var/lib/docker"},
+                {"name": "docker-data", "mountPath": DOCKER_DATA_DIR},
                 socket_mount,
+                // The engine resolves an app's `hostPath` in its own container.
+                extra_mounts.collect::<Vec<_>>(),
             ],
             "securityContext": {"privileged": true, "runAsUser": 0},
             "startupProbe": exec(&check, START),
@@ -150,7 +159,7 @@ mod tests {
     fn resources_that_only_the_engine_uses_are_requested_once() {
         let limits = json!({"cpu": "2", "memory": "4Gi", "ephemeral-storage": "20Gi"});
         let spec = json!({"engine": "Pod", "resources": {"limits": limits}});
-        let engine = DockerEngine::of(&serde_json::from_value(spec).unwrap(), "/work");
+        let engine = DockerEngine::of(&serde_json::from_value(spec).unwrap(), "/work", &[]);
         let slave = serde_json::to_value(engine.slave_resources.limits).unwrap();
         assert_eq!(slave, json!({"cpu": "2", "memory": "4Gi"}));
         assert_eq!(engine.sidecar["resources"]["limits"], limits);

@@ -4,7 +4,7 @@ use k8s_openapi::api::apps::v1::DaemonSet;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use mesoscloud_common::cloud::component::Component;
-use mesoscloud_common::cloud::names::{HOST_PORTS_ANNOTATION, SLAVE_INDEX_LABEL};
+use mesoscloud_common::cloud::names::{GUARD_PORT, HOST_PORTS_ANNOTATION, SLAVE_INDEX_LABEL};
 use mesoscloud_crds::spec::Engine;
 use serde_json::json;
 
@@ -28,7 +28,7 @@ pub fn build(inputs: &Inputs<'_>, resources: &mut Resources) {
 }
 
 /// Admits masters and frameworks to the slaves, and health checks, other tasks, the cloud's clients, the apps proxy and masters to the tasks: a task
-/// may be a framework.
+/// may be a framework. The operator asks the guard how full the disk is.
 fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
     let HostPorts { base: slave, tasks } = HostPorts::default();
     let masters = || network::components(inputs, &[Component::Master, Component::Marathon]);
@@ -42,6 +42,7 @@ fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
             network::components(inputs, &[Component::AppsProxy]),
             &[ports(tasks)],
         ),
+        admit(network::operator(inputs), &[port(GUARD_PORT)]),
     ];
     network::policy(inputs, COMPONENT, &admitted)
 }

@@ -1,6 +1,7 @@
 //! A slave's pod. [`crate::objects::pod`] completes it as it does all others.
 
 use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec};
+use mesoscloud_common::cloud::disk_usage::{DISK_LIMIT_VARIABLE, DOCKER_DATA_DIR};
 use mesoscloud_common::cloud::names::SLAVE_INDEX_LABEL;
 use mesoscloud_crds::spec::{Containerizer, Engine};
 use serde_json::{Value, json};
@@ -23,9 +24,6 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
     let work_dir = format!("{}/{}/{folder}/slave-{index}", spec.work_dir, cloud.id.namespace);
     let with_docker = spec.containerizers.contains(&Containerizer::Docker);
     let is_on_host = spec.engine == Engine::Node;
-    let engine = DockerEngine::of(spec, &work_dir);
-    let env = environment(cloud, index, &work_dir, &engine);
-
     let extra = spec.extra_mounts.iter().enumerate();
     let extra = extra.map(|(n, extra)| {
         let name = format!("extra-{n}");
@@ -35,6 +33,8 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
         )
     });
     let (extra_volumes, extra_mounts): (Vec<_>, Vec<_>) = extra.unzip();
+    let engine = DockerEngine::of(spec, &work_dir, &extra_mounts);
+    let env = environment(cloud, index, &work_dir, &engine);
     let mounts = json!([
         {"name": "run", "mountPath": RUN_DIR},
         {"name": WORK_VOLUME, "mountPath": work_dir},
@@ -92,7 +92,8 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
     });
     let mut read_only_socket = engine.socket_mount.clone();
     read_only_socket["readOnly"] = json!(true);
-    // Ends after the slave, and stops the containers of its tasks.
+    // Ends after the slave, and stops the containers of its tasks. With an engine in the pod, it also frees disk space.
+    let in_pod = |part: Value| (!is_on_host).then_some(part);
     let guard = json!({
         "name": "guard",
         "image": OPERATOR_IMAGE,
@@ -103,14 +104,19 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
             {"name": "MESOS_PORT", "value": port.to_string()},
             {"name": "MESOS_WORK_DIR", "value": work_dir},
             {"name": "MESOSCLOUD_DOCKER_SOCKET", "value": engine.socket},
+            // Without a limit, Kubernetes gives what the node can allocate.
+            in_pod(json!({"name": DISK_LIMIT_VARIABLE, "valueFrom": {"resourceFieldRef": {
+                "containerName": "docker", "resource": "limits.ephemeral-storage", "divisor": "1",
+            }}})),
         ],
         "resources": sidecar_resources(),
         "volumeMounts": [
-            {"name": WORK_VOLUME, "mountPath": work_dir, "readOnly": true},
+            {"name": WORK_VOLUME, "mountPath": work_dir, "readOnly": is_on_host.then_some(true)},
             read_only_socket,
+            in_pod(json!({"name": "docker-data", "mountPath": DOCKER_DATA_DIR, "readOnly": true})),
         ],
-        // Docker's socket is root's.
-        "securityContext": {"runAsUser": 0, "runAsNonRoot": false},
+        // Docker's socket is root's, and sandboxes belong to any user.
+        "securityContext": {"runAsUser": 0, "runAsNonRoot": false, "capabilities": in_pod(json!({"add": ["DAC_OVERRIDE", "FOWNER"]}))},
     });
     let slave = json!({
         "name": "slave",
@@ -280,5 +286,26 @@ mod tests {
             let kills_orphans = variable(slave, "MESOS_DOCKER_KILL_ORPHANS");
             assert_eq!(kills_orphans, expected, "{slaves}");
         }
+    }
+
+    #[test]
+    fn the_engine_in_a_pod_gets_the_extra_mounts_but_keeps_its_own_data() {
+        let mounts = ["/srv", DOCKER_DATA_DIR]
+            .map(|path| json!({"hostPath": path, "mountPath": path, "readOnly": true}));
+        let pod = chosen(&json!({"engine": "Pod", "extraMounts": mounts}), None)
+            .template
+            .spec
+            .unwrap();
+        let engine = pod
+            .init_containers
+            .into_iter()
+            .flatten()
+            .find(|it| it.name == "docker");
+        let mut mounts = engine.unwrap().volume_mounts.unwrap();
+        mounts.retain(|mount| mount.name.starts_with("extra"));
+        assert_eq!(
+            json!(mounts),
+            json!([{"name": "extra-0", "mountPath": "/srv", "readOnly": true}])
+        );
     }
 }

@@ -445,6 +445,16 @@ spec:
     - endPort: 32000
       port: 31000
       protocol: TCP
+  - from:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: mesoscloud-system
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: mesoscloud-operator
+    ports:
+    - port: 9103
+      protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/component: slave
@@ -2490,7 +2500,7 @@ metadata:
   annotations:
     mesoscloud.io/cause-hash: '3977866e62'
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: 226b998d37
+    mesoscloud.io/template-hash: f3a400d005
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2796,6 +2806,12 @@ spec:
           value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0
         - name: MESOSCLOUD_DOCKER_SOCKET
           value: /run/docker-engine/docker.sock
+        - name: MESOSCLOUD_DISK_LIMIT
+          valueFrom:
+            resourceFieldRef:
+              containerName: docker
+              divisor: '1'
+              resource: limits.ephemeral-storage
         image: mesoscloud-operator
         name: guard
         resources:
@@ -2808,6 +2824,9 @@ spec:
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
+            add:
+            - DAC_OVERRIDE
+            - FOWNER
             drop:
             - ALL
           readOnlyRootFilesystem: true
@@ -2817,9 +2836,11 @@ spec:
         volumeMounts:
         - mountPath: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0
           name: work-dir
-          readOnly: true
         - mountPath: /run/docker-engine
           name: docker-run
+          readOnly: true
+        - mountPath: /var/lib/docker
+          name: docker-data
           readOnly: true
       nodeSelector:
         kubernetes.io/os: linux
