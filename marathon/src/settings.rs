@@ -133,6 +133,9 @@ pub struct Settings {
     /// Whether agents lose their disks when they are replaced. If so, new apps cannot have persistent volumes
     #[arg(long, num_args = 0..=1, default_value_t = false, default_missing_value = "true", action = ArgAction::Set)]
     ephemeral_agents: bool,
+    /// Whether tasks with a pullConfig wait instead of being launched. The master's endpoints would show that secret
+    #[arg(long, num_args = 0..=1, default_value_t = false, default_missing_value = "true", action = ArgAction::Set)]
+    pub withhold_pull_configs: bool,
     /// The principal with which Marathon authenticates to the masters
     #[arg(long = "mesos_authentication_principal")]
     pub mesos_principal: Option<String>,

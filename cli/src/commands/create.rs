@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::storage::v1::StorageClass;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
+use mesoscloud_common::cloud::architecture;
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_crds::quantity::NANO;
 use mesoscloud_crds::spec::{MesosCloudSpec, PodSettings};
@@ -122,7 +123,11 @@ fn document(name: &str, namespace: &str, is_new_namespace: bool, proposal: Propo
 fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<Proposal> {
     let [zookeeper, master, marathon, _] = IMAGES;
     let (storage, of_storage) = storage(classes);
-    let (slaves, mut reasons) = slaves(machines);
+    let (placement, of_placement) = placement(machines);
+    let (slaves, mut reasons) = slaves(machines, &placement);
+    for path in ["/spec/masters/nodeSelector", "/spec/slaves/nodeSelector"] {
+        reasons.insert(path, of_placement.to_owned());
+    }
     reasons.extend([
         ("/spec/zookeeper/storage", of_storage.clone()),
         ("/spec/masters/storage", of_storage),
@@ -133,13 +138,18 @@ fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<P
         ),
     ]);
     let with = |members: i32, marathons: i32| {
-        let spec = json!({
+        let mut spec = json!({
             "zookeeper": {"image": zookeeper, "replicas": members, "storage": storage},
             "masters": {"image": master, "replicas": members, "storage": storage},
             "marathon": {"implementation": "MesosCloud", "replicas": marathons},
             "slaves": slaves,
             "proxies": {"apps": {}},
         });
+        if !placement.node_selector.is_empty() {
+            for component in ["masters", "slaves"] {
+                spec[component]["nodeSelector"] = json!(placement.node_selector);
+            }
+        }
         let room = machines.room(&serde_json::from_value::<MesosCloudSpec>(spec.clone())?, |_| {
             false
         });
@@ -158,6 +168,24 @@ fn propose(machines: &Machines, classes: &Answer<Vec<StorageClass>>) -> Result<P
         }
     }
     Ok(Proposal { spec, reasons, room })
+}
+
+/// Where the images of Mesos can run, and why.
+fn placement(machines: &Machines) -> (PodSettings, &'static str) {
+    let mut nodes = machines.nodes.iter().flatten();
+    let is_other = |node| architecture::mismatch(IMAGES[3], node).is_some();
+    let mut placement = PodSettings::default();
+    if nodes.clone().any(is_other) {
+        placement
+            .node_selector
+            .insert(architecture::LABEL.to_owned(), architecture::AMD64.to_owned());
+    }
+    let reason = if nodes.all(is_other) {
+        "the image is only for amd64, and the cluster has no such node: add one, or use an image that is built for your nodes"
+    } else {
+        "the image is only for amd64, and the cluster also has other nodes"
+    };
+    (placement, reason)
 }
 
 /// The disks of the members, and why.
@@ -195,14 +223,13 @@ fn storage(classes: &Answer<Vec<StorageClass>>) -> (Value, String) {
 }
 
 /// The slaves, and why they are so.
-fn slaves(machines: &Machines) -> (Value, Comments) {
-    let anywhere = PodSettings::default();
-    let left = machines.left_everywhere(&anywhere).unwrap_or_default();
+fn slaves(machines: &Machines, placement: &PodSettings) -> (Value, Comments) {
+    let left = machines.left_everywhere(placement).unwrap_or_default();
     let cpus = (left.cpu / NANO).max(1);
     let memory = (left.memory / (NANO << 20) / 2 / STEP).max(2) * STEP;
     let offer = "what each slave offers to its tasks: the CPUs that are free on every node, and half of the free memory";
     let mut slaves = json!({"image": IMAGES[3], "perNode": 1, "clusterDns": true});
-    let runtimes = machines.nodes.as_ref().map(|nodes| runtimes(nodes, &anywhere));
+    let runtimes = machines.nodes.as_ref().map(|nodes| runtimes(nodes, placement));
     let runtimes = runtimes.unwrap_or_default();
     if runtimes == ["docker"] {
         slaves["engine"] = json!("Node");
@@ -353,6 +380,39 @@ mod tests {
                 spec.slaves.image,
             ];
             assert_eq!(images, IMAGES, "{sample}");
+        }
+    }
+
+    #[test]
+    fn mesos_is_kept_away_from_nodes_of_other_architectures() {
+        for (architectures, expected) in [
+            (["amd64", "amd64"], None),
+            (["amd64", "arm64"], Some("also has other nodes")),
+            (["arm64", "arm64"], Some("has no such node")),
+        ] {
+            let nodes = architectures.map(|name| {
+                let mut node = node("containerd", "8Gi");
+                node.labels_mut()
+                    .insert(architecture::LABEL.to_owned(), name.to_owned());
+                node
+            });
+            let machines = Machines {
+                nodes: Ok(nodes.to_vec()),
+                pods: Ok(Vec::new()),
+                grows: false,
+            };
+            let text = document("blue", "shop", true, propose(&machines, &Ok(Vec::new())).unwrap());
+            assert!(
+                expected.map_or(!text.contains("amd64"), |words| text.contains(words)),
+                "{text}"
+            );
+            let mut spec = subject::read(&text, None).unwrap().0.spec;
+            let check = |spec: &MesosCloudSpec| crate::inspect::architecture::check(spec, &nodes, false);
+            assert_eq!(check(&spec), []);
+            spec.slaves.pod.node_selector.clear();
+            let is_named =
+                matches!(&check(&spec)[..], [Finding::Bad(what, _)] if what.starts_with("slaves.image"));
+            assert_eq!(is_named, expected.is_some());
         }
     }
 }

@@ -16,7 +16,7 @@ use super::answer::{Answer, answer, list};
 use super::finding::Finding;
 use super::machines::Machines;
 use super::subject::Subject;
-use super::{admission, network, room};
+use super::{admission, architecture, network, room};
 use crate::install::checks::{OLDEST, is_supported};
 
 /// Marks the default class. The second is from before Kubernetes 1.6, and still counts.
@@ -52,6 +52,11 @@ pub async fn check(client: &Client, subject: &Subject) -> Vec<Finding> {
             Ok(classes) => findings.extend(storage(spec, classes)),
             Err(why) => findings.push(Finding::unknown("whether there is a StorageClass", why)),
         }
+        findings.extend(architecture::check(
+            spec,
+            machines.nodes.as_deref().unwrap_or_default(),
+            is_running,
+        ));
         findings.push(admission::check(client, subject).await);
         findings.push(docker(spec, status.map(|status| &status.slaves), &machines.nodes));
     }

@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub mod answer;
+pub mod architecture;
 pub mod cluster;
 pub mod finding;
 pub mod machines;

@@ -1,5 +1,6 @@
 //! Definitions that the operator and its sidecars share: components, names, ports, quorums.
 
+pub mod architecture;
 pub mod backup;
 pub mod component;
 pub mod condition;

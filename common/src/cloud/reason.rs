@@ -80,6 +80,8 @@ pub const NODE_NOT_READY: &str = "NodeNotReady";
 pub const CRASH_LOOP: &str = "CrashLoop";
 /// Marathon exits at each start, for a permanent reason.
 pub const MARATHON_CANNOT_START: &str = "MarathonCannotStart";
+/// An image is not for the architecture of its node.
+pub const WRONG_ARCHITECTURE: &str = "WrongArchitecture";
 /// A disk is full.
 pub const DISK_FULL: &str = "DiskFull";
 /// The disk of a slave will soon be full.

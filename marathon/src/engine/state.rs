@@ -32,6 +32,8 @@ pub struct Rules {
     pub revive_interval: Duration,
     /// Whether a kill is published as a status `TASK_KILLING`.
     pub announces_killing: bool,
+    /// Whether tasks with a `pullConfig` are held back.
+    pub withholds_pull_configs: bool,
     /// What apps are allowed.
     pub policy: Policy,
     /// The framework's principal, which Mesos wants to find in its reservations.

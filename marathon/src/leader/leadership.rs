@@ -81,6 +81,7 @@ impl Leader {
             launch_timeout: settings.task_launch_timeout,
             revive_interval: settings.revive_interval,
             announces_killing: settings.has_task_killing(),
+            withholds_pull_configs: settings.withhold_pull_configs,
             policy: settings.policy(),
             principal: settings.mesos_principal.clone(),
         });

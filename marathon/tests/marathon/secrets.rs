@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use http_body_util::BodyExt as _;
 use mesoscloud_marathon_api::record;
 use mesoscloud_support::marathon::Site;
@@ -41,7 +42,10 @@ async fn a_task_gets_its_secrets_and_a_missing_one_holds_back_only_its_new_tasks
     let (site, seen) = (mesos.site().await, output.path().join("seen"));
     let marathon = site.start_at(
         free_port(),
-        &[("MARATHON_SECRETS_DIRECTORY", secrets.path().to_str().unwrap())],
+        &[
+            ("MARATHON_SECRETS_DIRECTORY", secrets.path().to_str().unwrap()),
+            ("MARATHON_WITHHOLD_PULL_CONFIGS", "true"),
+        ],
     );
     marathon.wait_until_ready().await;
     let accept = [("accept", "text/event-stream")];
@@ -86,6 +90,13 @@ async fn a_task_gets_its_secrets_and_a_missing_one_holds_back_only_its_new_tasks
         marathon.wait_for_tasks("/db").await;
     }
 
+    let mut private = plain("/private");
+    private["container"] = json!({"type": "MESOS", "docker": {"image": "i", "pullConfig": {"secret": "s"}}});
+    private["secrets"] = json!({"s": {"source": "/db/password"}});
+    succeed(&marathon, "POST", "/v2/apps", private).await;
+    wait_for_reason(&marathon, "would publish the secret of pullConfig").await;
+    marathon.start_app(&plain("/later")).await;
+
     let mut places = vec![("ZooKeeper", stored(&site).await)];
     for path in [
         "/v2/apps/db",
@@ -111,6 +122,10 @@ async fn a_task_gets_its_secrets_and_a_missing_one_holds_back_only_its_new_tasks
     assert!(places[0].1.contains("/db/password") && heard.contains("/db/password"));
     places.extend([("the events", heard), ("the log", marathon.program.log())]);
     for (place, text) in places {
-        assert!(!text.contains(VALUE), "{place} has the value");
+        // The first 24 bytes have the same Base64 whatever follows them.
+        assert!(
+            !text.contains(VALUE) && !text.contains(&BASE64_STANDARD.encode(&VALUE[..24])),
+            "{place} has the value"
+        );
     }
 }

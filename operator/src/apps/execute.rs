@@ -11,6 +11,7 @@ use mesoscloud_crds::MesosCloud;
 
 use super::error::Error;
 use super::marathon::{Error as MarathonError, Marathon};
+use super::obstacle::obstacle;
 use super::plan::{
     Decision, Observed, Outcome, Plan, Refusal, circumstances, note_accepted, note_unchanged, sent_definition,
 };
@@ -26,6 +27,7 @@ const LONGEST: Duration = Duration::from_secs(10);
 /// Executes a plan. Adds Marathon's answers to the record, and its refusals to those that are known. Returns whether there was time for all
 /// changes.
 pub async fn execute(
+    cloud: &MesosCloud,
     marathon: &Marathon,
     observed: &Observed,
     plan: &Plan,
@@ -101,7 +103,9 @@ pub async fn execute(
                 (outcome, running)
             }
         };
-        if let Err(error) = reporter.report(app, outcome, running).await {
+        // The failures of the former definition say nothing about one that was just sent.
+        let obstacle = obstacle(app, cloud, running.filter(|_| !matches!(outcome, Outcome::Sent)));
+        if let Err(error) = reporter.report(app, outcome, running, obstacle).await {
             failure.get_or_insert(error.into());
         }
     }

@@ -6,7 +6,7 @@
 //! After this file, read them in this order. Each uses only those after it:
 //!
 //! - `address`: the Services of the apps;
-//! - `execute`, `report`, `status`: what a pass does in Marathon, and reports;
+//! - `execute`, `report`, `status`, `obstacle`: what a pass does in Marathon, and reports;
 //! - `plan`: what has to be done, decided without client and clock;
 //! - `sources`, `config`: variables from ConfigMaps and Secrets;
 //! - `record`: which apps Marathon was sent;
@@ -21,6 +21,7 @@ pub mod event_stream;
 mod execute;
 mod leader;
 mod marathon;
+mod obstacle;
 mod plan;
 mod reason;
 mod record;
@@ -282,7 +283,8 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
         return Ok(at_rest());
     }
     let Some(marathon) = leading_marathon(&ctx.client, &ctx.http, &ctx.estates, cloud).await? else {
-        let message = "no Marathon leads yet";
+        let cause = obstacle::wrong_architecture(cloud).map(|cause| format!(": {cause}"));
+        let message = format!("no Marathon leads yet{}", cause.unwrap_or_default());
         ctx.reporter
             .report_waiting(&waiting(&declared, None), reason::NO_MARATHON, &message)
             .await?;
@@ -335,7 +337,16 @@ async fn pass(cloud: Arc<WrittenCloud>, ctx: Arc<Context>) -> Result<Action, Err
     }
     let mut record = plan.record.clone();
     let refusals = &mut state.refusals;
-    let executed = execute(&marathon, &observed, &plan, &mut record, refusals, &ctx.reporter).await;
+    let executed = execute(
+        cloud,
+        &marathon,
+        &observed,
+        &plan,
+        &mut record,
+        refusals,
+        &ctx.reporter,
+    )
+    .await;
     ctx.save(cloud, &record, &waiting(&observed.declared, None))
         .await?;
     if !executed? {

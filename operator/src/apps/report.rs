@@ -6,6 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, Resource as _, ResourceExt as _};
+use mesoscloud_common::app::compatibility::Incompatibility;
 use mesoscloud_crds::MarathonApp;
 use serde_json::{Value, json};
 
@@ -32,8 +33,9 @@ impl Reporter {
         app: &MarathonApp,
         outcome: Outcome,
         running: Option<&RunningApp>,
+        obstacle: Option<Incompatibility>,
     ) -> kube::Result<()> {
-        let status = status(app, outcome, running, &Time(Timestamp::now()));
+        let status = status(app, outcome, running, obstacle, &Time(Timestamp::now()));
         if without_address(app) == status {
             return Ok(());
         }
@@ -97,7 +99,7 @@ impl Reporter {
     pub async fn report_all(&self, apps: &[Arc<MarathonApp>], outcome: Outcome) -> kube::Result<()> {
         let mut result = Ok(());
         for app in apps {
-            result = result.and(self.report(app, outcome.clone(), None).await);
+            result = result.and(self.report(app, outcome.clone(), None, None).await);
         }
         result
     }

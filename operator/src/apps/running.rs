@@ -155,6 +155,13 @@ impl RunningApp {
         deployments.any(|deployment| other.deployments.contains(deployment))
     }
 
+    /// Whether a task runs with the current definition.
+    pub fn has_current_task(&self) -> bool {
+        self.tasks
+            .iter()
+            .any(|task| task.is_running() && task.version >= self.config_version)
+    }
+
     /// Whether a task may be waiting to start.
     pub fn may_wait(&self) -> bool {
         self.is_deploying() || self.tasks_running + self.tasks_staged < self.instances

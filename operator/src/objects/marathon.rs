@@ -3,6 +3,7 @@
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt as _;
+use mesoscloud_common::app::compatibility::{IMAGE_PROVIDERS, has_flag};
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::names::{MARATHON_LIBPROCESS_PORT, MARATHON_PORT};
 use mesoscloud_crds::spec::{Engine, Implementation, Marathon};
@@ -89,6 +90,8 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
     let secrets = spec.app_secrets.as_ref().filter(|_| is_own);
     // The work directory of such a slave is an emptyDir.
     let has_ephemeral_agents = is_own && cloud.spec.slaves.engine == Engine::Pod;
+    // The task would fail anyway, but the master would have published the registry's password.
+    let withholds_pull_configs = secrets.is_some() && !has_flag(&cloud.spec.slaves, IMAGE_PROVIDERS);
     let template = json!({"spec": {
         "initContainers": [pod::guard(guard.as_flattened(), Some(RUN_DIR))],
         "containers": [{
@@ -107,6 +110,7 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
                 {"name": "MARATHON_ZK", "value": cloud.zk_url(&spec.zk_path)},
                 {"name": TASK_USER, "value": spec.task_user},
                 secrets.map(|_| json!({"name": "MARATHON_SECRETS_DIRECTORY", "value": SECRETS_DIR})),
+                withholds_pull_configs.then(|| json!({"name": "MARATHON_WITHHOLD_PULL_CONFIGS", "value": "true"})),
                 has_ephemeral_agents.then(|| json!({"name": "MARATHON_EPHEMERAL_AGENTS", "value": "true"})),
                 of_original(json!({"name": "JAVA_OPTS", "value": java::options(&spec.resources, 512)})),
             ],
@@ -178,6 +182,10 @@ mod tests {
                 variable(marathon, "MARATHON_SECRETS_DIRECTORY")
             );
             assert_eq!(mounted.is_some(), has_secrets);
+            assert_eq!(
+                variable(marathon, "MARATHON_WITHHOLD_PULL_CONFIGS").is_some(),
+                has_secrets
+            );
             assert_eq!(
                 variable(marathon, "MARATHON_EPHEMERAL_AGENTS").is_some(),
                 is_ephemeral,

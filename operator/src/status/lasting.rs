@@ -31,6 +31,7 @@ pub fn wait_until_lasting(
         let since = since.copied().unwrap_or(now);
         let time_to_pass = match finding.reason {
             reason::UNSCHEDULABLE => TIME_FOR_A_NODE,
+            reason::WRONG_ARCHITECTURE => SignedDuration::ZERO,
             _ => TIME_TO_PASS,
         };
         finding.needs_person = now.duration_since(since) >= time_to_pass;

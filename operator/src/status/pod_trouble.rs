@@ -1,13 +1,13 @@
 //! What is wrong with a pod, and what a person can do about it.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
-use k8s_openapi::api::core::v1::{NodeCondition, Pod};
+use k8s_openapi::api::core::v1::{ContainerStatus, Node, NodeCondition, Pod};
 use kube::ResourceExt;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::names::{disk_of, ordinal};
-use mesoscloud_common::cloud::reason;
 use mesoscloud_common::cloud::sentence::sentence;
+use mesoscloud_common::cloud::{architecture, reason};
 
 use super::container_trouble::{container_trouble, mentions_disk};
 use super::count::Count;
@@ -106,8 +106,14 @@ fn find(component: Component, pod: &Pod, world: &World) -> Option<Finding> {
         return Some(Finding::new(reason::UNSCHEDULABLE, what));
     }
     let init_containers = status.init_container_statuses.iter().flatten();
-    let mut found = init_containers
-        .chain(status.container_statuses.iter().flatten())
+    let containers = init_containers.chain(status.container_statuses.iter().flatten());
+    if let Some(found) = containers
+        .clone()
+        .find_map(|container| wrong_architecture(container, world.node_of(pod)))
+    {
+        return Some(found);
+    }
+    let mut found = containers
         .filter_map(|container| container_trouble(container, world.now))
         // An earlier exit of a program, perhaps long ago, is the least important.
         .max_by_key(|found| (found.reason != reason::CRASH_LOOP, found.needs_person))?;
@@ -117,6 +123,35 @@ fn find(component: Component, pod: &Pod, world: &World) -> Option<Finding> {
         found.message = format!("{} But {growing}.", found.message);
     }
     Some(found)
+}
+
+/// Only a failure proves it, because a node may emulate another architecture.
+fn wrong_architecture(container: &ContainerStatus, node: Option<&Node>) -> Option<Finding> {
+    let state = container.state.as_ref().filter(|state| state.running.is_none())?;
+    let last = container
+        .last_state
+        .as_ref()
+        .and_then(|state| state.terminated.as_ref());
+    let exit = state
+        .terminated
+        .as_ref()
+        .or(last)
+        .and_then(|end| end.message.as_deref());
+    let waiting = state
+        .waiting
+        .as_ref()
+        .and_then(|waiting| waiting.message.as_deref());
+    exit.into_iter()
+        .chain(waiting)
+        .find(|message| architecture::is_mismatch_error(message))?;
+    let of_node = node.and_then(|node| node.labels().get(architecture::LABEL));
+    let of_node = of_node.map(|it| format!(" ({it})")).unwrap_or_default();
+    let what = format!(
+        "image {} is not for the architecture of its node{of_node}. Remedy: {}",
+        container.image,
+        architecture::REMEDY
+    );
+    Some(Finding::new(reason::WRONG_ARCHITECTURE, what))
 }
 
 fn node_trouble(pod: &Pod, ready: &NodeCondition) -> String {
@@ -383,6 +418,32 @@ mod tests {
         ] {
             let found = trouble(Component::ZooKeeper, &pod(status), &World::default());
             assert_eq!(found, None);
+        }
+    }
+
+    #[test]
+    fn an_image_for_another_architecture_is_named() {
+        let exit = json!({"terminated": {"exitCode": 255, "message": "exec /bin/sh: exec format error"}});
+        for (status, expected) in [
+            (
+                waiting("ErrImagePull", "no match for platform in manifest: not found"),
+                true,
+            ),
+            (container(exit.clone(), json!({}), 0), true),
+            (
+                container(
+                    json!({"waiting": {"reason": "CrashLoopBackOff"}}),
+                    exit.clone(),
+                    2,
+                ),
+                true,
+            ),
+            (container(json!({"running": {}}), exit, 2), false),
+            (waiting("ErrImagePull", "not found"), false),
+        ] {
+            let found = trouble(Component::ZooKeeper, &pod(status), &World::default()).unwrap();
+            assert_eq!(found.reason == reason::WRONG_ARCHITECTURE, expected, "{found:?}");
+            assert_eq!(found.message.contains("kubernetes.io/arch: amd64"), expected);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Checks whether a cluster suits a cloud, and then the cloud itself. Nothing is changed.
 
+mod compatibility;
 mod operator;
 mod state;
 mod takeover;
@@ -56,7 +57,10 @@ impl Check {
             Ok(None) => {}
             Ok(Some(cloud)) => {
                 let title = format!("{} in namespace {}", subject.name, subject.namespace);
-                print(&title, Box::pin(state::check(&client, cloud)).await);
+                print(
+                    &title,
+                    Box::pin(state::check(&client, cloud, &subject.spec)).await,
+                );
             }
             Err(why) => print(
                 "the cloud",

@@ -7,23 +7,24 @@ use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::backup;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::condition::{DISK_SPACE_AVAILABLE, UPDATE_AVAILABLE};
+use mesoscloud_crds::spec::MesosCloudSpec;
 use mesoscloud_crds::status::{BackupResult, MesosCloudStatus};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use tokio::join;
 
-use super::takeover;
+use super::{compatibility, takeover};
 use crate::backup::mark::Mark;
 use crate::cluster::cloud::Cloud;
 use crate::cluster::conditions::is_problem;
 use crate::inspect::answer::{Answer, answer};
 use crate::inspect::finding::Finding;
-use crate::marathon::apps::{apps_of, pods_of};
+use crate::marathon::apps::{App, apps_of, pods_of};
 
 /// Most apps that are listed.
 const LISTED: usize = 10;
 
-/// The conditions, the leaders, and the apps.
-pub async fn check(client: &Client, object: MesosCloud) -> Vec<Finding> {
+/// The conditions, the leaders, and the apps. `spec` is the one that the cloud has, or is about to get.
+pub async fn check(client: &Client, object: MesosCloud, spec: &MesosCloudSpec) -> Vec<Finding> {
     let status = object.status.clone().unwrap_or_default();
     let unfinished = Mark::of(&object).map(|mark| Finding::Bad(mark.problem(), Mark::REMEDY.to_owned()));
     let mut findings = Vec::from_iter(unfinished);
@@ -39,11 +40,20 @@ pub async fn check(client: &Client, object: MesosCloud) -> Vec<Finding> {
         object,
     };
     let everything = ListParams::default();
-    let (declared, others) = join!(answer(declared.list(&everything)), answer(undeclared(&cloud)));
+    let (declared, in_marathon) = join!(answer(declared.list(&everything)), answer(apps_of(&cloud)));
+    let others = match &in_marathon {
+        Ok(apps) => answer(undeclared(&cloud, apps)).await,
+        Err(why) => Err(why.clone()),
+    };
     let declared = declared.map(|mut declared| {
         declared.items.retain(|app| app.spec.cloud_ref.name == name);
         declared.items
     });
+    findings.extend(compatibility::check(
+        spec,
+        declared.as_deref().unwrap_or_default(),
+        &in_marathon.unwrap_or_default(),
+    ));
     findings.extend(apps(declared, others));
     findings.extend(Box::pin(takeover::check(&cloud)).await);
     findings
@@ -184,9 +194,8 @@ fn backups(cloud: &MesosCloud) -> Finding {
 type Running = (String, i64, i64);
 
 /// Those without a MarathonApp.
-async fn undeclared(cloud: &Cloud) -> Result<Vec<Running>> {
-    let apps = apps_of(cloud).await?.into_iter();
-    let apps = apps.filter(|app| app.declared.is_none());
+async fn undeclared(cloud: &Cloud, apps: &[App]) -> Result<Vec<Running>> {
+    let apps = apps.iter().filter(|app| app.declared.is_none());
     let apps = apps.map(|app| (app.id().to_owned(), app.serving(), app.instances()));
     let pods = pods_of(cloud).await?.into_iter();
     let pods = pods.map(|pod| (pod.id, pod.serving, pod.instances));

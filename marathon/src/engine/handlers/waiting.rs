@@ -54,6 +54,11 @@ impl State {
 
     /// Why no offer is of any use to an app.
     pub(in crate::engine) fn obstacle(&self, app: &App) -> Option<String> {
+        if self.rules.withholds_pull_configs && app.pull_secret().is_some() {
+            let reason = "the Mesos master would publish the secret of pullConfig: use a container of type DOCKER, or start Marathon with \
+                MARATHON_WITHHOLD_PULL_CONFIGS=false if the agents have an image provider";
+            return Some(reason.to_owned());
+        }
         let refusal = self.refused_roles.get(&app.role);
         let refusal = refusal.map(|error| format!("the Mesos master rejects the role {}: {error}", app.role));
         refusal.or_else(|| self.secrets.of(app).err())

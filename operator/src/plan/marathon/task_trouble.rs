@@ -25,6 +25,13 @@ pub fn task_trouble(message: &str, app_user: Option<&str>) -> Option<String> {
     if message.to_lowercase().contains("no space left on device") {
         return Some("Docker's disk is full: free some space, or enlarge it".to_owned());
     }
+    if message.contains("Failed to get exit status of container") {
+        return Some(
+            "Mesos does not see the processes of Docker's containers: approve the slaves' update (kubectl mesos update --slaves), or \
+             restart Docker if there is none"
+                .to_owned(),
+        );
+    }
     let refusals = ["client version", "find 'ContainerConfig"];
     refusals.iter().any(|refusal| message.contains(refusal)).then(|| {
         "the slaves' Docker client does not work with their Docker: delete the slaves' pods, so that they choose a client again, or set \
@@ -87,6 +94,11 @@ mod tests {
                 "stderr = Cannot connect to the Docker daemon at unix:///x.",
                 None,
                 None,
+            ),
+            (
+                "Failed to get exit status of container",
+                None,
+                Some("update --slaves"),
             ),
             ("Command exited with status 127", None, None),
             ("Abnormal executor termination", None, None),

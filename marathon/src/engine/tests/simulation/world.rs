@@ -42,6 +42,7 @@ fn new_state(now: Timestamp, seed: u64, role: &str) -> State {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
         announces_killing: false,
+        withholds_pull_configs: false,
         policy: Policy {
             default_role: role.to_owned(),
             ..Policy::default()
