@@ -7,8 +7,8 @@ apiVersion: mesoscloud.io/v1alpha1
 kind: MesosCloud
 metadata: {name: cloud, namespace: mesoscloud}
 spec:
-  zookeeper: {replicas: 1, storage: {reclaim: Delete}, resources: {requests: {cpu: 1m, memory: 32Mi}}}
-  masters: {replicas: 1, storage: {reclaim: Delete}, resources: {requests: {cpu: 1m, memory: 32Mi}}}
-  marathon: {replicas: 1, resources: {requests: {cpu: 1m, memory: 32Mi}}}
+  zookeeper: {image: "zookeeper:3.9.3", replicas: 1, storage: {reclaim: Delete}, resources: {requests: {cpu: 1m, memory: 32Mi}}}
+  masters: {image: "localhost/mesos:1.11.0", replicas: 1, storage: {reclaim: Delete}, resources: {requests: {cpu: 1m, memory: 32Mi}}}
+  marathon: {implementation: MesosCloud, replicas: 1, resources: {requests: {cpu: 1m, memory: 32Mi}}}
   proxies: {resources: {requests: {cpu: 1m, memory: 32Mi}}, service: {type: NodePort, nodePorts: {marathon: 30080}}}
-  slaves: {engine: Pod, perNode: 1}
+  slaves: {image: "localhost/mesos:1.11.0", engine: Pod, perNode: 1}
