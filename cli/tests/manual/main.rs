@@ -4,6 +4,7 @@
 
 mod chart;
 mod commands;
+mod engines;
 mod fields;
 mod links;
 mod names;
@@ -32,6 +33,7 @@ fn the_manual_agrees_with_the_code() {
         let path = &page.path;
         let mut checks: Vec<Check> = vec![
             commands::findings,
+            engines::findings,
             fields::findings,
             links::findings,
             names::findings,
