@@ -11,7 +11,7 @@ use mesoscloud_marathon_api::error::excerpt;
 use serde::Deserialize as _;
 use serde_json::{Map, Value};
 
-use crate::cloud::names::POD_ENGINE_DIR;
+use crate::cloud::names::{POD_ENGINE_CONTAINER, POD_ENGINE_DIR};
 
 /// Reason: the slaves cannot start the app's container.
 pub const CONTAINER_NOT_SUPPORTED: &str = "ContainerNotSupported";
@@ -147,7 +147,9 @@ fn engine_mounts(slaves: &Slaves) -> Vec<String> {
         .pod_overrides
         .iter()
         .filter_map(|it| PodTemplateSpec::deserialize(it).ok()?.spec?.init_containers);
-    let engine = overrides.flatten().filter(|container| container.name == "docker");
+    let engine = overrides
+        .flatten()
+        .filter(|container| container.name == POD_ENGINE_CONTAINER);
     let overridden = engine
         .filter_map(|engine| engine.volume_mounts)
         .flatten()

@@ -83,6 +83,10 @@ pub const APPS_HTTP_PORT: i32 = 9104;
 pub const MEMBER_LIVES_PATH: &str = "/member/livez";
 /// Folder in a slave's pod with the socket of the Docker engine that runs beside it.
 pub const POD_ENGINE_DIR: &str = "/run/docker-engine";
+/// The container of the Docker engine in a slave's pod.
+pub const POD_ENGINE_CONTAINER: &str = "docker";
+/// Where the containers of a slave's pod share programs and the results of preflight.
+pub const SLAVE_RUN_DIR: &str = "/run/mesoscloud";
 /// Folder in a slave's pod with a subfolder for each pull secret.
 pub const PULL_SECRETS_DIR: &str = "/run/pull-secrets";
 

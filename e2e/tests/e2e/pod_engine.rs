@@ -100,6 +100,16 @@ fn apps_run_in_the_slaves_pods_and_end_with_them() -> Result {
         .await?;
         wait_until_reaches("a framework", &framework, &ports, |_, _| true).await?;
 
+        eventually(
+            "the operator has heard from the guard how full the disk is",
+            async || {
+                let conditions = cloud.status().await?.conditions;
+                let is_known = conditions.iter().any(|it| it.type_ == "DiskSpaceAvailable");
+                Ok(is_known.then_some(()).ok_or(format!("{conditions:?}")))
+            },
+        )
+        .await?;
+
         // Only the slave dies. The container of the lost task is removed.
         node::crash_container(&node::main_container_id(&pod)?).await?;
         let new = marathon

@@ -6,8 +6,8 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::condition::DISK_SPACE_AVAILABLE;
-use mesoscloud_common::cloud::disk_usage::{DISK_LIMIT_VARIABLE, DiskUsage};
-use mesoscloud_common::cloud::names::GUARD_PORT;
+use mesoscloud_common::cloud::disk_usage::DiskUsage;
+use mesoscloud_common::cloud::names::{GUARD_PORT, POD_ENGINE_CONTAINER};
 use mesoscloud_common::cloud::reason::{ENOUGH_DISK_SPACE, SLAVE_DISK_ALMOST_FULL};
 use mesoscloud_crds::MesosCloud;
 
@@ -17,12 +17,12 @@ use crate::state::world::{Question, World};
 
 const WARNING_PERCENT: u64 = 85;
 
-/// The condition, if the cloud has slaves whose guards measure their disks, and anything is known of these.
+/// The condition, if the cloud has slaves with their own engine, and a guard has reported on its disk. Those of earlier releases never do.
 pub fn condition(object: &MesosCloud, world: &World) -> Result<Option<Draft>, Question> {
     let slaves = world
         .objects
         .pods_of(Component::Slave)
-        .filter(|pod| is_measured(pod));
+        .filter(|pod| has_running_engine(pod));
     let guards: BTreeMap<_, _> = slaves
         .filter_map(|pod| Some((pod.name_any(), address(pod, GUARD_PORT)?)))
         .collect();
@@ -41,14 +41,13 @@ pub fn condition(object: &MesosCloud, world: &World) -> Result<Option<Draft>, Qu
     Ok(judge(&slaves, before.map(|condition| condition.message.as_str())))
 }
 
-fn is_measured(pod: &Pod) -> bool {
-    let sidecars = pod
-        .spec
+fn has_running_engine(pod: &Pod) -> bool {
+    let status = pod
+        .status
         .iter()
-        .flat_map(|pod| pod.init_containers.iter().flatten());
-    let mut variables = sidecars.flat_map(|sidecar| sidecar.env.iter().flatten());
-    let phase = pod.status.as_ref().and_then(|status| status.phase.as_deref());
-    phase == Some("Running") && variables.any(|variable| variable.name == DISK_LIMIT_VARIABLE)
+        .filter(|status| status.phase.as_deref() == Some("Running"));
+    let mut sidecars = status.flat_map(|status| status.init_container_statuses.iter().flatten());
+    sidecars.any(|sidecar| sidecar.name == POD_ENGINE_CONTAINER)
 }
 
 /// `before` is the condition's last message. It has no changing numbers, so that the status is rarely written.

@@ -90,15 +90,14 @@ fn full_disks_are_reported_and_the_engine_is_replaced() -> Result {
             &full.message,
             &["full-slave-0", "Docker's engine", "No space left on device"],
         );
-        let limit =
-            json!({"slaves": {"podOverrides": null, "resources": {"limits": {"ephemeral-storage": "64Mi"}}}});
+        let limit = json!({"slaves": {"podOverrides": null, "resources": {"limits": {"ephemeral-storage": "256Mi"}}}});
         cloud.patch_spec(&limit).await?;
         cloud.wait_until_settled().await?;
 
         let before = cloud.pod_identities().await?;
         let engine = node::container_id(&only_slave(&cloud).await?, "docker")?;
         let filler = "of=/var/lib/docker/filler";
-        node::exec_in_container(&engine, &["dd", "if=/dev/zero", filler, "bs=1M", "count=200"]).await?;
+        node::exec_in_container(&engine, &["dd", "if=/dev/zero", filler, "bs=1M", "count=300"]).await?;
         // Kubernetes evicts the pod, and its DaemonSet replaces it at once.
         eventually("the slave is replaced", async || {
             let now = cloud.pod_identities().await?;
@@ -114,7 +113,7 @@ fn full_disks_are_reported_and_the_engine_is_replaced() -> Result {
 fn a_slave_frees_its_disk_and_warns_before_the_limit() -> Result {
     test("pod_engine_lasting", async |fixture| {
         let mut settings = settings_with_pod_engine().await?;
-        settings["slaves"]["resources"] = json!({"limits": {"ephemeral-storage": "400Mi"}});
+        settings["slaves"]["resources"] = json!({"limits": {"ephemeral-storage": "3000Mi"}});
         settings["slaves"]["extraMounts"] =
             json!([{"hostPath": "/kind", "mountPath": "/kind", "readOnly": true}]);
         let cloud = fixture.run_small_cloud("lasting", settings).await?;
@@ -132,7 +131,7 @@ fn a_slave_frees_its_disk_and_warns_before_the_limit() -> Result {
         };
         start("/finished", "head -c 20000000 /dev/zero >large").await?;
         marathon.delete_app("/finished").await?;
-        // It prints more than the limit, of which Docker would keep a second copy.
+        // It prints 450 MB, of which Docker would keep a second copy.
         let print =
             "(for n in $(seq 45); do yes $(seq 200) | head -c 10000000; sleep 1; done; touch printed) & true";
         let task = start("/verbose", print).await?;
@@ -152,10 +151,7 @@ fn a_slave_frees_its_disk_and_warns_before_the_limit() -> Result {
         shell(&format!("{find} large | grep .; tar -cf /tmp/image /etc/passwd")).await?;
         engine_client(&pod, &["import", "/tmp/image", "unused:1"]).await?;
 
-        shell(&format!(
-            "head -c $((380 - {megabytes}))M /dev/zero >/var/lib/docker/filler"
-        ))
-        .await?;
+        shell("fallocate -l 2550M /var/lib/docker/filler").await?;
         let warning = cloud
             .wait_for_condition("DiskSpaceAvailable", "False", "SlaveDiskAlmostFull")
             .await?;

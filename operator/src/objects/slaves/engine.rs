@@ -4,7 +4,7 @@ use std::path::Path;
 
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use mesoscloud_common::cloud::disk_usage::DOCKER_DATA_DIR;
-use mesoscloud_common::cloud::names::{POD_ENGINE_DIR, PULL_SECRETS_DIR};
+use mesoscloud_common::cloud::names::{POD_ENGINE_CONTAINER, POD_ENGINE_DIR, PULL_SECRETS_DIR};
 use mesoscloud_crds::spec::{Engine, Slaves};
 use serde_json::{Value, json};
 
@@ -93,7 +93,7 @@ impl DockerEngine {
             .iter()
             .filter(|mount| !mount["mountPath"].as_str().is_some_and(is_data));
         let sidecar = json!({
-            "name": "docker",
+            "name": POD_ENGINE_CONTAINER,
             "image": spec.pod_engine.image,
             "imagePullPolicy": spec.pod.image_pull_policy,
             "command": [PROGRAM, "preflight", "start-engine"],

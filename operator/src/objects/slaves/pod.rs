@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec};
 use mesoscloud_common::cloud::disk_usage::{DISK_LIMIT_VARIABLE, DOCKER_DATA_DIR};
-use mesoscloud_common::cloud::names::SLAVE_INDEX_LABEL;
+use mesoscloud_common::cloud::names::{POD_ENGINE_CONTAINER, SLAVE_INDEX_LABEL};
 use mesoscloud_crds::spec::{Containerizer, Engine};
 use serde_json::{Value, json};
 
@@ -106,7 +106,7 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
             {"name": "MESOSCLOUD_DOCKER_SOCKET", "value": engine.socket},
             // Without a limit, Kubernetes gives what the node can allocate.
             in_pod(json!({"name": DISK_LIMIT_VARIABLE, "valueFrom": {"resourceFieldRef": {
-                "containerName": "docker", "resource": "limits.ephemeral-storage", "divisor": "1",
+                "containerName": POD_ENGINE_CONTAINER, "resource": "limits.ephemeral-storage", "divisor": "1",
             }}})),
         ],
         "resources": sidecar_resources(),
@@ -114,6 +114,7 @@ pub fn template(inputs: &Inputs<'_>, index: i32) -> PodTemplateSpec {
             {"name": WORK_VOLUME, "mountPath": work_dir, "readOnly": is_on_host.then_some(true)},
             read_only_socket,
             in_pod(json!({"name": "docker-data", "mountPath": DOCKER_DATA_DIR, "readOnly": true})),
+            in_pod(json!({"name": "run", "mountPath": RUN_DIR, "readOnly": true})),
         ],
         // Docker's socket is root's, and sandboxes belong to any user.
         "securityContext": {"runAsUser": 0, "runAsNonRoot": false, "capabilities": in_pod(json!({"add": ["DAC_OVERRIDE", "FOWNER"]}))},
@@ -198,6 +199,8 @@ fn environment(cloud: &ValidatedCloud, index: i32, work_dir: &str, engine: &Dock
             // A slave would treat the tasks of other slaves on the same Docker as its own orphans, and stop them.
             {"name": "MESOS_DOCKER_KILL_ORPHANS", "value": "false"},
         ])),
+        // The cache counts towards the pod's limit, and the guard could not measure it in the slave's /tmp.
+        (spec.engine == Engine::Pod).then(|| json!({"name": "MESOS_FETCHER_CACHE_DIR", "value": format!("{work_dir}/fetch")})),
         // The default launcher needs the cgroup v1 freezer, which a node without Docker tasks need not have.
         (!engine.has_cgroups || !with_docker).then(|| json!({"name": "MESOS_LAUNCHER", "value": "posix"})),
         (!spec.attributes.is_empty())

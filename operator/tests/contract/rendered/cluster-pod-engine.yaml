@@ -2500,7 +2500,7 @@ metadata:
   annotations:
     mesoscloud.io/cause-hash: '3977866e62'
     mesoscloud.io/sidecar-image: mesoscloud-operator
-    mesoscloud.io/template-hash: f3a400d005
+    mesoscloud.io/template-hash: 4482a5d672
   labels:
     app.kubernetes.io/component: slave
     app.kubernetes.io/instance: cloud
@@ -2563,6 +2563,8 @@ spec:
           value: /run/docker-engine/docker.sock
         - name: MESOS_DOCKER_KILL_ORPHANS
           value: 'false'
+        - name: MESOS_FETCHER_CACHE_DIR
+          value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0/fetch
         - name: MESOS_LAUNCHER
           value: posix
         - name: MESOSCLOUD_RUN_DIR
@@ -2755,6 +2757,8 @@ spec:
           value: /run/docker-engine/docker.sock
         - name: MESOS_DOCKER_KILL_ORPHANS
           value: 'false'
+        - name: MESOS_FETCHER_CACHE_DIR
+          value: /var/lib/mesoscloud/mesoscloud/cloud-00000000/slave-0/fetch
         - name: MESOS_LAUNCHER
           value: posix
         - name: MESOSCLOUD_NODE_IP
@@ -2841,6 +2845,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/docker
           name: docker-data
+          readOnly: true
+        - mountPath: /run/mesoscloud
+          name: run
           readOnly: true
       nodeSelector:
         kubernetes.io/os: linux

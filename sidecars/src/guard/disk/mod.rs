@@ -16,7 +16,7 @@ use axum::http::StatusCode;
 use axum::routing::get;
 use mesoscloud_common::cloud::disk_usage::{DISK_PATH, DOCKER_DATA_DIR, DiskUsage};
 use mesoscloud_common::cloud::message;
-use mesoscloud_common::cloud::names::{GUARD_PORT, POD_ENGINE_DIR};
+use mesoscloud_common::cloud::names::{GUARD_PORT, SLAVE_RUN_DIR};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
@@ -104,8 +104,12 @@ impl Disk {
 
     fn measure(&self) -> io::Result<DiskUsage> {
         measure::usage(
-            &[&self.work_dir, Path::new(DOCKER_DATA_DIR)],
-            Path::new(POD_ENGINE_DIR),
+            &[
+                &self.work_dir,
+                Path::new(DOCKER_DATA_DIR),
+                Path::new(SLAVE_RUN_DIR),
+            ],
+            Path::new(SLAVE_RUN_DIR),
             self.limit,
         )
     }
