@@ -113,8 +113,18 @@ fn unmounted_host_path(app: &App, slaves: &Slaves) -> Option<Incompatibility> {
     if slaves.engine != Engine::Pod || app.container_kind() != Some(ContainerKind::Docker) {
         return None;
     }
-    let parameters = app.docker()?.parameters.iter().filter(|it| it.key == "volume");
-    let parameters = parameters.filter_map(|it| Some(it.value.split_once(':')?.0));
+    let parameters = app
+        .docker()?
+        .parameters
+        .iter()
+        .filter_map(|it| match it.key.as_str() {
+            "volume" => Some(it.value.split_once(':')?.0),
+            "mount" => it
+                .value
+                .split(',')
+                .find_map(|field| field.strip_prefix("src=").or(field.strip_prefix("source="))),
+            _ => None,
+        });
     let mut paths = app
         .volumes()
         .iter()
@@ -173,7 +183,7 @@ mod tests {
             json!({"container": {"type": "MESOS", "docker": {"image": "i", "pullConfig": {"secret": "s"}}}});
         let volume = |path: &str| json!([{"containerPath": "/in", "hostPath": path, "mode": "RW"}]);
         let docker = |path: &str| json!({"container": {"docker": {"image": "i"}, "volumes": volume(path)}});
-        let parameter = |value: &str| json!({"container": {"docker": {"image": "i", "parameters": [{"key": "volume", "value": value}]}}});
+        let parameter = |key: &str, value: &str| json!({"container": {"docker": {"image": "i", "parameters": [{"key": key, "value": value}]}}});
         let (node, pod) = (
             json!({}),
             json!({"engine": "Pod", "extraMounts": [{"hostPath": "/mnt/a", "mountPath": "/srv/"}]}),
@@ -228,8 +238,13 @@ mod tests {
                 &pod,
                 "use /run/docker-engine/docker.sock",
             ),
-            (parameter("/data:/in:ro"), &pod, "the hostPath /data"),
-            (parameter("/anonymous"), &pod, ""),
+            (parameter("volume", "/data:/in:ro"), &pod, "the hostPath /data"),
+            (
+                parameter("mount", "type=bind,src=/tmp,dst=/m"),
+                &pod,
+                "the hostPath /tmp",
+            ),
+            (parameter("volume", "/anonymous"), &pod, ""),
         ] {
             let find =
                 |spec| Incompatibility::of(app.as_object().unwrap(), &serde_json::from_value(spec).unwrap());

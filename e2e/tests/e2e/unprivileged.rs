@@ -14,8 +14,7 @@ use crate::master_output::MasterOutput;
 use crate::pod_engine::ENGINE_CLIENT;
 
 const IMAGE: &str = "mesoscloud/testapp:unprivileged";
-const DOCKERFILE: &str =
-    "FROM mesoscloud/testapp:1\nRUN echo app:x:1234:1234::/:/bin/sh >>/etc/passwd\nUSER app\n";
+const DOCKERFILE: &str = "FROM mesoscloud/testapp:1\nRUN echo app:x:1234:1234::/:/bin/sh >>/etc/passwd && mkdir /memory\nUSER app\n";
 /// No escaping changes it, so it would be found wherever it is.
 const PASSWORD: &str = "correcthorsebatterystaple";
 
@@ -61,11 +60,15 @@ pub async fn run_app(fixture: &Fixture, cloud: &Cloud) -> Result {
     app["container"]["volumes"] = json!([
         {"containerPath": "keys/k", "secret": "s"},
         {"containerPath": "/run/secrets/k", "secret": "s"},
+        {"containerPath": "/memory/keys/k", "secret": "s"},
         {"containerPath": "/scratch", "hostPath": "a/b", "mode": "RW"},
     ]);
+    app["container"]["docker"]["parameters"] =
+        json!([{"key": "tmpfs", "value": "/memory"}, {"key": "interactive", "value": "true"}]);
     app["healthChecks"] =
         json!([{"protocol": "MESOS_HTTP", "path": "/", "delaySeconds": 0, "intervalSeconds": 1}]);
-    let script = "touch /scratch/x; echo $(id -u) $(cat in/file) $PASSWORD $(cat keys/k) $(cat /run/secrets/k) \
+    let script = "cat >/scratch/input; cmp keys/k /memory/keys/k; \
+        echo $(id -u) $(cat in/file) $PASSWORD $(cat keys/k) $(cat /run/secrets/k) \
         $(stat -c %a /run/secrets/k) >index.html";
     let master = MasterOutput::subscribe(cloud).await?;
     let address = start("unprivileged", script, app).await?;

@@ -6,10 +6,10 @@ mod output;
 mod policy;
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use std::{fs, io};
 
 use axum::Router;
 use axum::http::StatusCode;
@@ -93,7 +93,7 @@ impl Disk {
     fn rotate_output(&self) -> io::Result<()> {
         for file in runs(&self.work_dir)?
             .iter()
-            .flat_map(|run| [run.join("stdout"), run.join("stderr")])
+            .flat_map(|run| output::FILES.map(|name| run.join(name)))
         {
             if let Err(error) = output::rotate(&file) {
                 tracing::warn!(%error, file = %file.display(), "failed to rotate a task's output");
@@ -154,10 +154,10 @@ impl Disk {
     fn remove_sandboxes(&self, excess_bytes: u64) -> io::Result<()> {
         for path in policy::sandboxes_to_remove(measure::finished_sandboxes(&self.work_dir)?, excess_bytes) {
             let sandbox = path.display();
-            match fs::remove_dir_all(&path) {
-                Ok(()) => tracing::info!(%sandbox, "removed the sandbox of a finished task"),
+            match output::clear_sandbox(&path) {
+                Ok(()) => tracing::info!(%sandbox, "removed files of a finished task"),
                 Err(error) => {
-                    tracing::warn!(%error, %sandbox, "failed to remove the sandbox of a finished task");
+                    tracing::warn!(%error, %sandbox, "failed to remove files of a finished task");
                 }
             }
         }

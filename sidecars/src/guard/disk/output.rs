@@ -1,4 +1,4 @@
-//! Rotates the files `stdout` and `stderr` in a sandbox. Their writers keep them open and append, so they are shortened in place.
+//! Bounds the files with a task's output. Their writers keep them open and append, so they are shortened in place.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom};
@@ -7,6 +7,8 @@ use std::path::Path;
 
 use rustix::fs::{FallocateFlags, Mode, OFlags, fallocate, open};
 
+/// Their names in a sandbox.
+pub const FILES: [&str; 2] = ["stdout", "stderr"];
 /// A longer file is rotated.
 const MAX_FILE_BYTES: u64 = 10 << 20;
 /// How much is kept in `NAME.1`. A file can grow beyond its limit between two rotations.
@@ -44,6 +46,28 @@ fn copy_until(mut file: &File, end: u64, to: &Path) -> io::Result<File> {
     let start = file.seek(SeekFrom::Start(end.saturating_sub(MAX_ROTATED_BYTES)))?;
     io::copy(&mut file.take(end - start), &mut copy)?;
     Ok(copy)
+}
+
+/// Removes everything from a sandbox except for the output, which may show why its task has failed. If there is nothing else, removes the
+/// sandbox.
+pub fn clear_sandbox(sandbox: &Path) -> io::Result<()> {
+    let mut has_other_files = false;
+    for entry in fs::read_dir(sandbox)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            fs::remove_dir_all(entry.path())?;
+        } else if FILES.iter().any(|name| entry.file_name() == *name) {
+            continue;
+        } else {
+            fs::remove_file(entry.path())?;
+        }
+        has_other_files = true;
+    }
+    if has_other_files {
+        Ok(())
+    } else {
+        fs::remove_dir_all(sandbox)
+    }
 }
 
 #[cfg(test)]
@@ -92,6 +116,22 @@ mod tests {
             symlink(path("database"), path(link)).unwrap();
             rotate(&path(output)).unwrap();
             assert_eq!(path("database").metadata().unwrap().len(), 3 * MAX_FILE_BYTES);
+        }
+    }
+
+    #[test]
+    fn the_output_is_removed_last_and_a_volume_never() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name| directory.path().join(name);
+        let files = ["volume/data", "sandbox/stderr", "sandbox/fetched/file"].map(path);
+        for file in &files {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, "").unwrap();
+        }
+        symlink(path("volume"), path("sandbox/volume")).unwrap();
+        for expected in [[true, true, false], [true, false, false]] {
+            clear_sandbox(&path("sandbox")).unwrap();
+            assert_eq!(files.each_ref().map(|file| file.exists()), expected);
         }
     }
 }

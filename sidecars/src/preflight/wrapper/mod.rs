@@ -28,6 +28,7 @@ use mesoscloud_common::cloud::names::PULL_SECRETS_DIR;
 use self::error::Result;
 use self::run_arguments::RunArguments;
 use self::settings::Settings;
+use self::volumes::Sandbox;
 use super::credentials;
 use super::engine::Engine;
 
@@ -124,20 +125,55 @@ impl Wrapper<'_> {
         client
     }
 
+    fn command(&self, host: &str, subcommand: &str) -> Command {
+        let mut client = self.client();
+        client.args(["-H", host, subcommand]);
+        client
+    }
+
+    /// Creates a container, looks up its user in it, and gives that user its files. Exits if the container cannot be created.
+    async fn create_for_user(
+        &self,
+        host: &str,
+        engine: &Engine,
+        name: &str,
+        run: &mut RunArguments,
+        sandbox: Option<&Sandbox>,
+    ) -> Result {
+        let call = |subcommand, arguments: &[OsString]| -> Result {
+            if !self
+                .command(host, subcommand)
+                .args(arguments)
+                .stdout(Stdio::null())
+                .status()?
+                .success()
+            {
+                exit(NOT_CREATED);
+            }
+            Ok(())
+        };
+        // Only `docker run` has these.
+        run.remove(&["--detach", "--detach-keys", "--sig-proxy"]);
+        call("create", &run.arguments())?;
+        let Some(uid) = ownership::user_of(engine, name).await? else {
+            return Ok(());
+        };
+        if ownership::give_tmpfs(run, uid) {
+            call("rm", &["--volumes".into(), name.into()])?;
+            call("create", &run.arguments())?;
+        }
+        ownership::hand_over(engine, name, run, sandbox, uid).await
+    }
+
     /// `docker run`. Exits with the container's status, and returns only if the client cannot be started.
     async fn run_container(&self, host: &str, mut run: RunArguments) -> Result {
         let (engine, settings) = (self.engine(host)?, &self.settings);
-        let docker = |subcommand: &str| {
-            let mut client = self.client();
-            client.args(["-H", host, subcommand]);
-            client
-        };
         let name = run
             .values(&["--name"])
             .last()
             .ok_or("the container has no name")?
             .to_owned();
-        let sandbox = volumes::Sandbox::of(&run, &settings.work_dir);
+        let sandbox = Sandbox::of(&run, &settings.work_dir);
         if let Some(sandbox) = &sandbox {
             sandbox.mount_volumes(&mut run, &settings.work_dir)?;
         }
@@ -149,29 +185,34 @@ impl Wrapper<'_> {
         }
         let mut attached;
         if ownership::runs_as_root(&engine, &run).await {
-            attached = docker("run");
+            attached = self.command(host, "run");
             attached.args(run.arguments());
         } else {
-            // Its users and files only exist once the container does.
-            run.remove(&["--detach", "--detach-keys", "--sig-proxy"]);
-            if !docker("create")
-                .args(run.arguments())
-                .stdout(Stdio::null())
-                .status()?
-                .success()
-            {
-                exit(NOT_CREATED);
-            }
             // The task may not need the files.
-            if let Err(error) = ownership::hand_over(&engine, &name, sandbox.as_ref()).await {
+            if let Err(error) = self
+                .create_for_user(host, &engine, &name, &mut run, sandbox.as_ref())
+                .await
+            {
                 eprintln!("warning: failed to give the container's user its files: {error}");
             }
-            attached = docker("start");
-            attached.args(["--attach", &name]);
+            attached = self.command(host, "start");
+            let interactive = run
+                .values(&["--interactive"])
+                .map(|value| format!("--interactive={value}"));
+            attached.args(interactive).args(["--attach", &name]);
         }
         if settings.sees_containers {
             return Err(attached.exec().into());
         }
-        exit(proxy_process::run(attached, docker("run"), &engine, &name, &settings.work_dir).await?)
+        exit(
+            proxy_process::run(
+                attached,
+                self.command(host, "run"),
+                &engine,
+                &name,
+                &settings.work_dir,
+            )
+            .await?,
+        )
     }
 }

@@ -38,25 +38,73 @@ fn is_root(user: &str) -> bool {
     matches!(without_group(user), "" | "0" | "root")
 }
 
-/// Makes the user of a container that has not started yet the owner of its files.
-pub async fn hand_over(engine: &Engine, name: &str, sandbox: Option<&Sandbox>) -> Result {
-    let config = engine.container(name).await?.config;
-    if is_root(&config.user) {
-        return Ok(());
+/// The user id of a container that has been created, unless it is root.
+pub async fn user_of(engine: &Engine, name: &str) -> Result<Option<u32>> {
+    let user = engine.container(name).await?.config.user;
+    if is_root(&user) {
+        return Ok(None);
     }
-    let user = without_group(&config.user);
-    let uid = match user.parse() {
-        Ok(uid) => uid,
-        Err(_) => user_id(&engine.read_file(name, Path::new("/etc/passwd")).await?, user)
-            .ok_or_else(|| format!("the image has no user {user}"))?,
+    let user = without_group(&user);
+    if let Ok(uid) = user.parse() {
+        return Ok(Some(uid));
+    }
+    let passwd = engine.read_file(name, Path::new("/etc/passwd")).await?;
+    Ok(Some(
+        user_id(&passwd, user).ok_or_else(|| format!("the image has no user {user}"))?,
+    ))
+}
+
+fn secret_files(run: &RunArguments) -> impl Iterator<Item = &Path> {
+    let labels = run.values(&["--label"]);
+    labels.filter_map(|label| {
+        Some(Path::new(
+            label.strip_prefix(SECRET_FILE_LABEL)?.split_once('=')?.1,
+        ))
+    })
+}
+
+/// Gives the user each tmpfs without an owner, if the container has secret files: a tmpfs only exists once the container has started, and
+/// links can lead a file into any of them. Returns whether that has changed the arguments.
+pub fn give_tmpfs(run: &mut RunArguments, uid: u32) -> bool {
+    let owned = |mount: &str| {
+        let separator = if mount.contains(':') { ',' } else { ':' };
+        (!mount.contains("uid=")).then(|| format!("{mount}{separator}uid={uid}"))
     };
+    let is_needed =
+        secret_files(run).next().is_some() && run.values(&["--tmpfs"]).any(|it| owned(it).is_some());
+    if is_needed {
+        run.replace(&["--tmpfs"], owned);
+    }
+    is_needed
+}
+
+/// Whether a tmpfs would hide the file. It would also take on the mode of a directory that is created for the file.
+fn is_on_tmpfs(run: &RunArguments, file: &Path) -> bool {
+    let mounts = run
+        .values(&["--mount"])
+        .filter(|mount| mount.contains("type=tmpfs"));
+    // The target is the only path among their fields.
+    let targets = mounts
+        .flat_map(|mount| mount.split([',', '=']))
+        .filter(|it| it.starts_with('/'));
+    let mut targets = targets.chain(
+        run.values(&["--tmpfs"])
+            .filter_map(|mount| mount.split(':').next()),
+    );
+    targets.any(|target| file.starts_with(target))
+}
+
+/// Makes the user of a container that has not started yet the owner of its files.
+pub async fn hand_over(
+    engine: &Engine,
+    name: &str,
+    run: &RunArguments,
+    sandbox: Option<&Sandbox>,
+    uid: u32,
+) -> Result {
     let mut result = sandbox.map_or(Ok(()), |sandbox| give_sandbox(sandbox, uid));
-    for (_, path) in config
-        .labels
-        .iter()
-        .filter(|(label, _)| label.starts_with(SECRET_FILE_LABEL))
-    {
-        result = result.and(create_secret_file(engine, name, Path::new(path), uid).await);
+    for file in secret_files(run).filter(|file| !is_on_tmpfs(run, file)) {
+        result = result.and(create_secret_file(engine, name, file, uid).await);
     }
     result
 }
@@ -153,5 +201,27 @@ mod tests {
             ["", ":5", "0:5", "root", "5:0", "rooted"].map(is_root),
             [true, true, true, true, false, false]
         );
+    }
+
+    #[test]
+    fn a_secret_file_on_a_tmpfs_is_left_to_the_owner_of_that() {
+        let file = "/run/secrets/k";
+        for (option, changed, is_hidden) in [
+            ("--tmpfs=/run", Some("--tmpfs=/run:uid=7"), true),
+            (
+                "--tmpfs=/run/secret:size=1m",
+                Some("--tmpfs=/run/secret:size=1m,uid=7"),
+                false,
+            ),
+            ("--tmpfs=/run/secrets:uid=8", None, true),
+            ("--mount=type=tmpfs,dst=/run/secrets", None, true),
+            ("--mount=type=bind,src=/run,dst=/host", None, false),
+        ] {
+            let label = format!("--label={SECRET_FILE_LABEL}0={file}");
+            let mut run = RunArguments::parse(&[option, &label, "image"].map(Into::into)).unwrap();
+            assert_eq!(give_tmpfs(&mut run, 7), changed.is_some(), "{option}");
+            assert_eq!(run.arguments()[0], changed.unwrap_or(option));
+            assert_eq!(is_on_tmpfs(&run, Path::new(file)), is_hidden, "{option}");
+        }
     }
 }
