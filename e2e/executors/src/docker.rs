@@ -88,8 +88,17 @@ impl Docker {
 
     /// Inspects the container until it has started. Fails if the output is invalid.
     pub async fn wait_until_started(&self) -> Result<Inspection> {
+        let docker = self
+            .command(&["inspect", "--type=container", &self.container])
+            .into_std();
+        // Older versions of Mesos call it through a shell, and older shells stay its parent.
+        let mut inspect = Command::new("/bin/sh");
+        inspect
+            .args(["-c", r#""$0" "$@"; exit $?"#])
+            .arg(docker.get_program())
+            .args(docker.get_args())
+            .kill_on_drop(true);
         loop {
-            let mut inspect = self.command(&["inspect", "--type=container", &self.container]);
             if let Ok(Ok(output)) = timeout(INSPECT_TIMEOUT, inspect.output()).await
                 && output.status.success()
                 && let Some(inspection) = Inspection::parse(output.stdout)?

@@ -67,8 +67,16 @@ pub(super) fn id_for_caller(container: &Container) -> u32 {
         .labels
         .get(LABEL)
         .filter(|_| container.state.running);
-    let process = label.and_then(|label| label.strip_prefix(&format!("{}:", parent_id()))?.parse().ok());
+    // Some versions of Mesos call `docker inspect` through a shell.
+    let mut callers = [Some(parent_id()), parent_of(parent_id())].into_iter().flatten();
+    let process = callers.find_map(|caller| label?.strip_prefix(&format!("{caller}:"))?.parse().ok());
     process.unwrap_or_default()
+}
+
+fn parent_of(process: u32) -> Option<u32> {
+    let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"))?;
+    parent.trim().parse().ok()
 }
 
 /// Runs the client that is `attached` to the container, and returns its exit status. `helper` is another `docker run`.
