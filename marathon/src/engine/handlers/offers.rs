@@ -148,7 +148,7 @@ impl State {
     pub(super) fn launchable(&self, id: &str) -> Option<&Shared<App>> {
         let is_due = self.missing_tasks(id) > 0 && !self.backoff.delays(id, self.now);
         self.present(id)
-            .filter(|app| is_due && self.secrets.of(app).is_ok())
+            .filter(|app| is_due && self.secrets_of(app).is_ok())
     }
 
     /// Whether one more instance can get resources of an offer.
@@ -231,7 +231,7 @@ impl State {
         share: Share,
         candidate: &mut Candidate,
     ) {
-        let Ok(secrets) = self.secrets.of(app) else {
+        let Ok(secrets) = self.secrets_of(app) else {
             return;
         };
         let task = Task {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mesoscloud_marathon_api::app::App;
 
-use crate::engine::scheduling::secrets::{self, Secrets};
+use crate::engine::scheduling::secrets::{self, Secrets, TaskSecrets};
 use crate::engine::state::State;
 use crate::engine::tasks::reservation::Stage;
 
@@ -52,16 +52,21 @@ impl State {
         self.wants_offers.extend(apps);
     }
 
-    /// Why no offer is of any use to an app.
-    pub(in crate::engine) fn obstacle(&self, app: &App) -> Option<String> {
+    /// The secrets of an app's next task, or why it cannot be launched.
+    pub(super) fn secrets_of<'a>(&'a self, app: &'a App) -> Result<TaskSecrets<'a>, String> {
         if self.rules.withholds_pull_configs && app.pull_secret().is_some() {
             let reason = "the Mesos master would publish the secret of pullConfig: use a container of type DOCKER, or start Marathon with \
                 MARATHON_WITHHOLD_PULL_CONFIGS=false if the agents have an image provider";
-            return Some(reason.to_owned());
+            return Err(reason.to_owned());
         }
+        self.secrets.of(app)
+    }
+
+    /// Why no offer is of any use to an app.
+    pub(in crate::engine) fn obstacle(&self, app: &App) -> Option<String> {
         let refusal = self.refused_roles.get(&app.role);
         let refusal = refusal.map(|error| format!("the Mesos master rejects the role {}: {error}", app.role));
-        refusal.or_else(|| self.secrets.of(app).err())
+        refusal.or_else(|| self.secrets_of(app).err())
     }
 
     /// Why an app waits, if the offers that it has declined do not tell.
