@@ -155,7 +155,8 @@ impl Agent {
         let asked = Instant::now();
         let mut result = Ok(());
         // An answer is urgent, and HAProxy was asked right before the member.
-        if !matches!(event, Event::Answered(..)) {
+        let are_states_current = !matches!(event, Event::Answered(..));
+        if are_states_current {
             let states = self.settings.sockets.servers().await;
             self.states = states.unwrap_or_else(|error| {
                 result = Err(error.into());
@@ -214,12 +215,12 @@ impl Agent {
             }
         }
         let former = self.farewell.due(&situation, now);
-        for server in &former {
-            for backend in desired.state.kind.backends_of_leader() {
-                self.settings.sockets.end_requests(backend, server).await?;
+        if are_states_current && !former.is_empty() {
+            for server in former {
+                for backend in desired.state.kind.backends_of_leader() {
+                    self.settings.sockets.end_requests(backend, server).await?;
+                }
             }
-        }
-        if !former.is_empty() {
             self.farewell.done();
         }
         result

@@ -15,11 +15,18 @@ const PATIENCE: Duration = Duration::from_secs(10);
 pub struct Farewell {
     /// The last server that got all requests, and when those of the others end, unless that is done.
     successor: Option<(String, Option<Duration>)>,
+    /// The server that was last reported as elected.
+    elected: Option<String>,
 }
 
 impl Farewell {
     /// The servers whose requests have to end, `now` after the agent's start. Each new leader causes that until it is [`done`](Self::done).
     pub fn due<'a>(&mut self, situation: &'a Situation, now: Duration) -> Vec<&'a String> {
+        // HAProxy can switch to a newly elected server at any moment, so the timeout starts again.
+        if self.elected != situation.leader {
+            self.elected.clone_from(&situation.leader);
+            self.successor = None;
+        }
         let mut up = situation.up();
         let (Some(server), None) = (up.next(), up.next()) else {
             return Vec::new();
@@ -76,6 +83,32 @@ mod tests {
             if !due.is_empty() && now > 10 {
                 farewell.done();
             }
+        }
+    }
+
+    #[test]
+    fn an_election_just_before_the_timeout_spares_the_new_leader() {
+        let mut farewell = Farewell::default();
+        // Seconds, the elected server, the server that HAProxy last reported as up, and the servers whose requests end.
+        for (now, elected, up, expected) in [
+            (0, "a", "a", ""),
+            // HAProxy may already be sending requests to `b`.
+            (10, "b", "a", ""),
+            (11, "b", "b", ""),
+            (21, "b", "b", "a c"),
+            // The agent has lost ZooKeeper, and `b` hangs.
+            (30, "b", "c", ""),
+            (40, "b", "c", "a b"),
+        ] {
+            let situation = Situation {
+                leader: Some(elected.to_owned()),
+                servers: ["a", "b", "c"]
+                    .map(|server| (server.to_owned(), server == up))
+                    .into(),
+            };
+            let due = farewell.due(&situation, Duration::from_secs(now));
+            let due: Vec<_> = due.into_iter().map(String::as_str).collect();
+            assert_eq!(due.join(" "), expected, "{now}");
         }
     }
 }
