@@ -4,6 +4,7 @@
 //! evaluates them without one. The generated YAML is beside this crate's manifest.
 
 pub mod app;
+pub mod named_objects;
 pub mod quantity;
 pub mod reference;
 pub mod spec;

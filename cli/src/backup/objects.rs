@@ -11,33 +11,18 @@ use kube::core::GroupVersionKind;
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::names::MANAGER;
 use mesoscloud_common::cloud::names::PAUSED_ANNOTATION;
+use mesoscloud_crds::named_objects::{SECRET, named_by};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use serde_json::{Value, json};
 
 use super::archive::Archive;
 use super::mark::RESTORING;
 use crate::cluster::cloud::Cloud;
-use crate::output::json::{fields, items};
+use crate::output::json::fields;
 use crate::output::text::{counted, escaped};
 
 /// Annotation in which kubectl keeps another copy of the object.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-const CONFIG_MAP: &str = "ConfigMap";
-const SECRET: &str = "Secret";
-/// Fields in which an object names a ConfigMap or a Secret, and where the name is in them.
-const REFERENCES: [(&str, &str, &str); 11] = [
-    ("configMap", "/name", CONFIG_MAP),
-    ("configMapKeyRef", "/name", CONFIG_MAP),
-    ("configMapRef", "/name", CONFIG_MAP),
-    ("certificate", "/name", SECRET),
-    ("credentialsSecret", "", SECRET),
-    ("imagePullSecrets", "/name", SECRET),
-    ("secret", "/name", SECRET),
-    ("secret", "/secretName", SECRET),
-    ("secretKeyRef", "/name", SECRET),
-    ("secretRef", "/name", SECRET),
-    ("users", "/name", SECRET),
-];
 
 /// The objects of a cloud, and the names of the Secrets that are not among them.
 pub async fn collect(cloud: &Cloud, with_secrets: bool) -> Result<(Vec<Value>, Vec<String>)> {
@@ -116,25 +101,6 @@ async fn permissions(cloud: &Cloud) -> Result<Vec<Value>> {
         }
     }
     Ok(found)
-}
-
-/// The ConfigMaps and Secrets that a cloud or a MarathonApp names, by kind and name.
-fn named_by(object: &Value) -> BTreeSet<(&'static str, String)> {
-    let mut named = BTreeSet::new();
-    let spec = &object["spec"];
-    // The fields of an app are Marathon's.
-    let is_app = spec.get("cloudRef").is_some();
-    references("", if is_app { &spec["configFrom"] } else { spec }, &mut named);
-    named
-}
-
-/// Adds the ConfigMaps and Secrets that this value of a field names, by kind and name.
-fn references(field: &str, value: &Value, found: &mut BTreeSet<(&'static str, String)>) {
-    let places = REFERENCES.iter().filter(|(known, ..)| *known == field);
-    let named = places.filter_map(|(_, place, kind)| Some((*kind, value.pointer(place)?.as_str()?)));
-    found.extend(named.map(|(kind, name)| (kind, name.to_owned())));
-    items(value).for_each(|item| references(field, item, found));
-    fields(value).for_each(|(field, value)| references(field, value, found));
 }
 
 /// An object as somebody would write it, without its namespace and what the cluster adds.
@@ -300,42 +266,6 @@ fn app_id(id: Option<&Value>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn what_a_spec_refers_to_is_found() {
-        let spec = json!({
-            "masters": {
-                "env": [{"name": "SECRET", "valueFrom": {"secretKeyRef": {"name": "login", "key": "x"}}}, {"name": "users", "value": "x"}],
-                "imagePullSecrets": [{"name": "registry"}],
-                "podOverrides": {"volumes": [
-                    {"configMap": {"name": "rules"}}, {"secret": {"secretName": "keys"}},
-                    {"projected": {"sources": [{"secret": {"name": "more-keys"}}, {"configMap": {"name": "more-rules"}}]}},
-                ]},
-            },
-            "proxies": {"users": {"name": "people"}, "certificate": {"name": "tls"}},
-            "external": {"credentialsSecret": "estate"},
-        });
-        let sources = json!([{"configMapRef": {"name": "app"}}, {"secretRef": {"name": "db"}}]);
-        let mut found = BTreeSet::new();
-        references("", &spec, &mut found);
-        references("", &sources, &mut found);
-        let of = |kind: &str| {
-            let names = found.iter().filter(|(known, _)| *known == kind);
-            names.map(|(_, name)| name.as_str()).collect::<Vec<_>>()
-        };
-        assert_eq!(of("ConfigMap"), ["app", "more-rules", "rules"]);
-        let secrets = [
-            "db",
-            "estate",
-            "keys",
-            "login",
-            "more-keys",
-            "people",
-            "registry",
-            "tls",
-        ];
-        assert_eq!(of("Secret"), secrets);
-    }
 
     #[test]
     fn objects_can_be_applied_again() {
