@@ -1,18 +1,21 @@
 //! `render`: prints every object of a cloud, without a cluster.
 
+use std::array::from_fn;
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::path::PathBuf;
 
 use clap::Args;
 use kube::api::ObjectMeta;
 use mesoscloud_common::cloud::names::{APPLIED_HASH_ANNOTATION, DEFAULT_CLUSTER_DOMAIN};
+use mesoscloud_common::election::elected::Known;
 use mesoscloud_common::yaml::documents;
 use mesoscloud_crds::MesosCloud;
 use serde_json::{Map, Value};
 
 use super::schema;
 use super::yaml::document;
-use crate::external::estate::Estate;
+use crate::external::estate::{Estate, Group};
 use crate::plan::{Settings, Step, external, plan};
 use crate::state::action::{Action, Desired};
 use crate::state::host_ports::{Record, assign};
@@ -24,6 +27,9 @@ use crate::state::world::World;
 pub struct Render {
     /// YAML file with at least one MesosCloud. Other objects are ignored.
     file: PathBuf,
+    /// Also prints the proxies' first configuration. Addresses from 192.0.2.0/24 stand for those that a cluster gives the Services.
+    #[arg(long)]
+    all: bool,
     /// Image of this program in the cloud's pods.
     #[arg(long, env = "MESOSCLOUD_OPERATOR_IMAGE", default_value = DEFAULT_IMAGE)]
     operator_image: String,
@@ -39,8 +45,7 @@ const DEFAULT_IMAGE: &str = concat!("mesoscloud-operator:", env!("CARGO_PKG_VERS
 
 /// The cloud's objects as one YAML stream.
 ///
-/// Information that only a cluster has is missing: the addresses of Services and the leaders in the proxies' configuration, and the
-/// addresses of nodes in the NetworkPolicies.
+/// Information that only a cluster has is missing: the addresses of Services and nodes, the leaders, and the members of an external cluster.
 ///
 /// # Errors
 /// A message for the user, if the file cannot be read or is invalid.
@@ -121,31 +126,37 @@ fn render_one(cloud: &MesosCloud, options: &Render, yaml: &mut String) -> Result
         watched_namespace: None,
         concurrent_updates: 0,
     };
+    let mut estate = Estate::default();
+    if options.all {
+        [estate.zookeeper, estate.masters, estate.marathons] = from_fn(|_| Known::Known(Group::default()));
+    }
     let plan = |world: &World| match &cloud.spec.external {
         // Whether the operator may connect to the estate is not known here.
-        Some(external) => external::plan(cloud, external, Some(&Estate::default()), world, &settings),
+        Some(external) => external::plan(cloud, external, Some(&estate), world, &settings),
         None => plan(cloud, world, &settings, &mut None),
     };
-    let mut world = World::of_new_cloud();
-    let mut actions = match plan(&world) {
-        Step::Change { actions, .. } => actions,
-        other => return Err(format!("this cannot be rendered without a cluster: {other:?}")),
-    };
-    // The members and slaves follow in a second step, when ZooKeeper's Services exist.
-    for action in &actions {
-        if let Action::Apply(desired) = action {
-            let object = serde_json::from_value(desired.content.clone());
-            world.objects.put(object.map_err(|error| error.to_string())?);
-        }
-    }
-    if let Step::Change {
-        actions: workloads, ..
-    } = plan(&world)
-    {
-        actions.extend(workloads);
-    }
-    for action in actions {
-        if let Action::Apply(desired) = action {
+    let (mut world, mut printed) = (World::of_new_cloud(), BTreeSet::new());
+    // The members, the slaves and the proxies' configuration follow in a second step, when the Services exist.
+    for _ in 0..2 {
+        let actions = match plan(&world) {
+            Step::Change { actions, .. } => actions,
+            other if printed.is_empty() => {
+                return Err(format!("this cannot be rendered without a cluster: {other:?}"));
+            }
+            _ => break,
+        };
+        for action in actions {
+            let Action::Apply(desired) = action else { continue };
+            let mut live = desired.content.clone();
+            if !printed.insert(format!("{} {}", live["kind"], live["metadata"]["name"])) {
+                continue;
+            }
+            if options.all && live["kind"] == "Service" && live["spec"]["clusterIP"].is_null() {
+                live["spec"]["clusterIP"] = format!("192.0.2.{}", world.objects.services.len() + 1).into();
+            }
+            world
+                .objects
+                .put(serde_json::from_value(live).map_err(|error| error.to_string())?);
             yaml.push_str("---\n");
             yaml.push_str(&document(&readable(desired)));
         }
@@ -179,6 +190,7 @@ mod tests {
     fn options(file: PathBuf) -> Render {
         Render {
             file,
+            all: false,
             operator_image: DEFAULT_IMAGE.to_owned(),
             cluster_domain: DEFAULT_CLUSTER_DOMAIN.to_owned(),
             operator_namespace: "mesoscloud-system".to_owned(),
@@ -208,6 +220,33 @@ mod tests {
         }
         for (kind, expected) in [("StatefulSet", 3), ("Deployment", 3), ("DaemonSet", 2)] {
             assert_eq!(kinds.iter().filter(|k| *k == kind).count(), expected, "{kind}");
+        }
+    }
+
+    #[test]
+    fn with_a_flag_every_proxy_has_its_configuration() {
+        for (more, has_servers) in [
+            ("", true),
+            (", external: {zookeeper: ['zk.example:2181']}", false),
+        ] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let start = "apiVersion: mesoscloud.io/v1alpha1\nkind: MesosCloud\nmetadata: {name: blue}\nspec:";
+            std::fs::write(file.path(), format!("{start} {{proxies: {{apps: {{}}}}{more}}}")).unwrap();
+            let [usual, all] = [false, true].map(|all| {
+                render(&Render {
+                    all,
+                    ..options(file.path().into())
+                })
+                .unwrap()
+            });
+            for added in ["\nkind: ", "\n  haproxy.cfg:"] {
+                assert_eq!(
+                    all.matches(added).count(),
+                    usual.matches(added).count() + 4,
+                    "{added}{more}"
+                );
+            }
+            assert_eq!(all.contains("server master-2 192.0.2."), has_servers);
         }
     }
 
