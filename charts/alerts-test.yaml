@@ -208,3 +208,40 @@ tests:
               summary: A slave of MesosCloud shop/blue may soon be evicted, because its disk is almost full
               description: "`kubectl mesos status -n shop -c blue` shows the slave and the remedy."
               runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#the-disk-of-a-slave-is-almost-full
+  - name: the leading Marathon has problems
+    interval: 1m
+    input_series:
+      - series: marathon_subscribed{namespace="shop", pod="blue-marathon-0"}
+        values: 1 0x20
+      - series: marathon_unreadable_records{namespace="shop", pod="blue-marathon-0"}
+        values: 0 2x20
+      - series: marathon_missing_tasks{namespace="shop", pod="blue-marathon-0"}
+        values: 0 2x20
+    alert_rule_test:
+      - {eval_time: 5m, alertname: MesosCloudMarathonNotSubscribed, exp_alerts: []}
+      - eval_time: 6m
+        alertname: MesosCloudMarathonNotSubscribed
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: shop, pod: blue-marathon-0}
+            exp_annotations:
+              summary: The Marathon shop/blue-marathon-0 is not subscribed to a Mesos master
+              description: It starts and replaces no tasks. `kubectl logs blue-marathon-0 -n shop -c marathon` shows the reason.
+              runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-is-not-subscribed-to-mesos
+      - {eval_time: 1m, alertname: MesosCloudMarathonUnreadableRecords, exp_alerts: []}
+      - eval_time: 2m
+        alertname: MesosCloudMarathonUnreadableRecords
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, pod: blue-marathon-0}
+            exp_annotations:
+              summary: The Marathon shop/blue-marathon-0 cannot read a part of its state
+              description: The tasks of the affected apps keep running, but are not replaced. `kubectl logs blue-marathon-0 -n shop -c marathon` names the records.
+              runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-cannot-read-a-record
+      - {eval_time: 15m, alertname: MesosCloudMarathonTasksMissing, exp_alerts: []}
+      - eval_time: 16m
+        alertname: MesosCloudMarathonTasksMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, pod: blue-marathon-0}
+            exp_annotations:
+              summary: The Marathon shop/blue-marathon-0 cannot start all tasks
+              description: Tasks have been waiting for 15 minutes. `kubectl mesos apps -n shop` shows the apps that lack instances.
+              runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#an-app-does-not-start

@@ -114,3 +114,30 @@ groups:
           summary: The proxy {{ $labels.namespace }}/{{ $labels.pod }} cannot reach ZooKeeper
           description: It therefore finds a new leader seconds later than usual. `kubectl get mesosclouds -n {{ $labels.namespace }}` shows whether ZooKeeper is ready.
           runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#a-proxy-gets-no-answer-from-zookeeper
+      - alert: MesosCloudMarathonNotSubscribed
+        expr: marathon_subscribed == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The Marathon {{ $labels.namespace }}/{{ $labels.pod }} is not subscribed to a Mesos master
+          description: It starts and replaces no tasks. `kubectl logs {{ $labels.pod }} -n {{ $labels.namespace }} -c marathon` shows the reason.
+          runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-is-not-subscribed-to-mesos
+      - alert: MesosCloudMarathonUnreadableRecords
+        expr: marathon_unreadable_records > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The Marathon {{ $labels.namespace }}/{{ $labels.pod }} cannot read a part of its state
+          description: The tasks of the affected apps keep running, but are not replaced. `kubectl logs {{ $labels.pod }} -n {{ $labels.namespace }} -c marathon` names the records.
+          runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#marathon-cannot-read-a-record
+      - alert: MesosCloudMarathonTasksMissing
+        expr: marathon_missing_tasks > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The Marathon {{ $labels.namespace }}/{{ $labels.pod }} cannot start all tasks
+          description: Tasks have been waiting for 15 minutes. `kubectl mesos apps -n {{ $labels.namespace }}` shows the apps that lack instances.
+          runbook_url: https://github.com/mesoscloud/operator/blob/HEAD/docs/troubleshooting.md#an-app-does-not-start

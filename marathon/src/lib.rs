@@ -29,8 +29,9 @@ use tracing::Level;
 
 use crate::leader::election::{self, Candidate, Leadership};
 use crate::leader::metrics::Metrics;
-use crate::server::connections::{self, Connections};
+use crate::server::connections::{self, Connections, MIN_CONNECTIONS};
 use crate::server::leader_proxy::LeaderProxy;
+use crate::server::listener::Port;
 use crate::server::tls::Certificate;
 use crate::settings::Settings;
 
@@ -86,22 +87,25 @@ async fn run(
     let metrics = Arc::new(Metrics::default());
     let connections = Connections::new(connections::raise_limit());
     let proxy = Arc::new(LeaderProxy::new(&settings, known, Arc::clone(&metrics)));
-    let serve = |listener, certificate| {
-        let (connections, proxy) = (Arc::clone(&connections), Arc::clone(&proxy));
-        tokio::spawn(server::listener::run(
-            listener,
-            certificate,
-            connections,
-            proxy,
-            ends.clone(),
-        ))
+    let serve = |listener, port, connections| {
+        let (proxy, ends) = (Arc::clone(&proxy), ends.clone());
+        tokio::spawn(server::listener::run(listener, port, connections, proxy, ends))
     };
+    if let Some(port) = settings.metrics_port {
+        let listener = listen(&format!("{}:{port}", settings.http_address)).await?;
+        // Its clients cannot displace those of the API.
+        serve(listener, Port::Metrics, Connections::new(MIN_CONNECTIONS));
+    }
     if let (Some(certificate), Some(key)) = (&settings.ssl_certificate_path, &settings.ssl_key_path) {
         let certificate = Certificate::open(certificate.clone(), key.clone())?;
         let listener = listen(&format!("{}:{}", settings.https_address, settings.https_port)).await?;
-        serve(listener, Some(Arc::new(certificate)));
+        serve(
+            listener,
+            Port::Https(Arc::new(certificate)),
+            Arc::clone(&connections),
+        );
     }
-    let mut server = serve(listener, None);
+    let mut server = serve(listener, Port::Http, connections);
     let candidate = Candidate {
         settings,
         ensemble,

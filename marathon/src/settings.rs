@@ -90,6 +90,9 @@ pub struct Settings {
     pub http_address: String,
     #[arg(long, default_value_t = 8080, value_parser = clap::value_parser!(u16).range(1..))]
     pub http_port: u16,
+    /// An additional port that serves only /metrics, for a Prometheus that must not reach the API
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    pub metrics_port: Option<u16>,
     /// The address to listen on for HTTPS
     #[arg(long, default_value = "0.0.0.0")]
     pub https_address: String,

@@ -18,7 +18,7 @@ spec:
     - port: http
       honorLabels: true
 ---
-# Proxies and guards. A cloud's NetworkPolicies admit Prometheus only if it runs in the cloud's namespace: docs/monitoring.md.
+# Proxies, guards and Marathons. A cloud's NetworkPolicies admit Prometheus only if it runs in the cloud's namespace: docs/monitoring.md.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

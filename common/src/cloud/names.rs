@@ -74,6 +74,8 @@ pub const MARATHON_LIBPROCESS_PORT: i32 = 9090;
 pub const GUARD_PORT: i32 = 9103;
 /// Port of the statistics page and of the metrics of each HAProxy.
 pub const HAPROXY_ADMIN_PORT: i32 = 9101;
+/// Port on which MesosCloud's Marathon serves only its metrics. A NetworkPolicy for HAProxy's metrics covers it too.
+pub const MARATHON_METRICS_PORT: i32 = HAPROXY_ADMIN_PORT;
 /// Port of the health endpoints and metrics of the agent beside each HAProxy.
 pub const PROXY_AGENT_PORT: i32 = 9102;
 /// Port on which the apps proxy routes by host.

@@ -14,7 +14,7 @@ use crate::error::ApiError;
 
 /// Each connection has buffers, so their number is limited even if file descriptors are plentiful.
 const MAX_CONNECTIONS: usize = 4096;
-const MIN_CONNECTIONS: usize = 16;
+pub const MIN_CONNECTIONS: usize = 16;
 /// File descriptors that are left for health checks, ZooKeeper and Mesos.
 const RESERVED_DESCRIPTORS: usize = 512;
 /// How soon a new connection looks again for one to replace while all are busy.

@@ -130,7 +130,7 @@ impl LeaderProxy {
     }
 
     /// Each Marathon has metrics of its own for Prometheus, which scrapes all of them.
-    async fn prometheus_metrics(&self) -> Result<Response, ApiError> {
+    pub async fn prometheus_metrics(&self) -> Result<Response, ApiError> {
         let leadership = self.leadership.borrow().clone();
         let Leadership::Leading(leader) = leadership else {
             return Ok(self.metrics.snapshot(None).to_prometheus());

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
-use hyper::Request;
+use axum::response::IntoResponse as _;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
+use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use rustix::net::sockopt::set_tcp_user_timeout;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -29,11 +30,19 @@ const UNREAD_TIMEOUT: u32 = 30_000;
 /// The longest head of a request, and how much of a body is read at a time.
 const BUFFER_BYTES: usize = 32 << 10;
 
+/// What a port serves.
+#[derive(Clone)]
+pub enum Port {
+    Http,
+    Https(Arc<Certificate>),
+    /// Only the metrics for Prometheus.
+    Metrics,
+}
+
 /// Serves until `shutdown` turns true. Then no connection is accepted any more, and it returns when the last request is answered.
-/// With a certificate, it speaks HTTPS.
 pub async fn run(
     listener: TcpListener,
-    certificate: Option<Arc<Certificate>>,
+    port: Port,
     connections: Arc<Connections>,
     proxy: Arc<LeaderProxy>,
     mut shutdown: watch::Receiver<bool>,
@@ -51,15 +60,18 @@ pub async fn run(
                 let _ = set_tcp_user_timeout(&stream, UNREAD_TIMEOUT);
                 let slot = connections.admit().await;
                 let (proxy, shutdown, open) = (Arc::clone(&proxy), shutdown.clone(), open.clone());
-                let tls = certificate.as_ref().map(|certificate| certificate.acceptor());
+                let port = port.clone();
                 tokio::spawn(async move {
                     let close = slot.close_signal();
                     let serving = async {
-                        match tls {
-                            None => serve(stream, peer, &slot, &proxy, shutdown).await,
-                            Some(tls) => {
+                        match &port {
+                            Port::Http | Port::Metrics => {
+                                serve(stream, peer, &port, &slot, &proxy, shutdown).await;
+                            }
+                            Port::Https(certificate) => {
+                                let tls = certificate.acceptor();
                                 if let Ok(Ok(stream)) = timeout(IDLE_TIMEOUT, tls.accept(stream)).await {
-                                    serve(stream, peer, &slot, &proxy, shutdown).await;
+                                    serve(stream, peer, &port, &slot, &proxy, shutdown).await;
                                 }
                             }
                         }
@@ -86,13 +98,19 @@ pub async fn run(
 async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     peer: SocketAddr,
+    port: &Port,
     slot: &Arc<Connection>,
     proxy: &LeaderProxy,
     mut shutdown: watch::Receiver<bool>,
 ) {
-    let service = service_fn(|request: Request<Incoming>| {
-        let response = proxy.respond(slot, peer, request.map(Body::new));
-        async { Ok::<_, Infallible>(response.await) }
+    let service = service_fn(|request: Request<Incoming>| async move {
+        Ok::<_, Infallible>(match port {
+            Port::Metrics if request.uri().path() == "/metrics" => {
+                proxy.prometheus_metrics().await.into_response()
+            }
+            Port::Metrics => (StatusCode::NOT_FOUND, "this port serves only /metrics\n").into_response(),
+            Port::Http | Port::Https(_) => proxy.respond(slot, peer, request.map(Body::new)).await,
+        })
     });
     let mut server = http1::Builder::new();
     server.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);

@@ -124,3 +124,26 @@ async fn leader_and_standby_reject_other_sites_and_wait_for_no_needless_body() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_metrics_port_serves_what_the_alerts_need_and_nothing_else() {
+    let (site, port) = (Mesos::shared().await.site().await, free_port());
+    let marathon = site.start_at(free_port(), &[("MARATHON_METRICS_PORT", &port.to_string())]);
+    marathon.wait_until_ready().await;
+    let metrics = http::send("GET", port, "/metrics", &[], "").await.unwrap().body;
+    let alerts = include_str!("../../../charts/mesoscloud/alerts.yaml").split_whitespace();
+    let names: Vec<_> = alerts.filter(|word| word.starts_with("marathon_")).collect();
+    let is_served = |name: &&str| metrics.contains(&format!("\n{name} "));
+    assert!(
+        !names.is_empty() && names.iter().all(is_served),
+        "{names:?} {metrics}"
+    );
+    for (method, path) in [
+        ("GET", "/v2/apps"),
+        ("DELETE", "/v2/leader"),
+        ("GET", "/metrics/../v2/info"),
+    ] {
+        let reply = http::send(method, port, path, &[], "").await.unwrap();
+        assert_eq!(reply.status, 404, "{method} {path}");
+    }
+}

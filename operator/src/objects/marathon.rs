@@ -5,7 +5,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt as _;
 use mesoscloud_common::app::compatibility::{IMAGE_PROVIDERS, has_flag};
 use mesoscloud_common::cloud::component::Component;
-use mesoscloud_common::cloud::names::{MARATHON_LIBPROCESS_PORT, MARATHON_PORT};
+use mesoscloud_common::cloud::names::{MARATHON_LIBPROCESS_PORT, MARATHON_METRICS_PORT, MARATHON_PORT};
 use mesoscloud_crds::spec::{Engine, Implementation, Marathon};
 use serde_json::{Value, json};
 
@@ -61,7 +61,9 @@ fn network_policy(inputs: &Inputs<'_>) -> NetworkPolicy {
         &[COMPONENT, Component::MarathonProxy, Component::AppsProxy],
     );
     let mut admitted = vec![admit(clients, &[port(MARATHON_PORT)])];
-    if !inputs.cloud.spec.marathon.is_own() {
+    if inputs.cloud.spec.marathon.is_own() {
+        admitted.push(admit(network::clients(inputs), &[port(MARATHON_METRICS_PORT)]));
+    } else {
         let masters = network::components(inputs, &[Component::Master]);
         admitted.push(admit(masters, &[port(MARATHON_LIBPROCESS_PORT)]));
         admitted.push(admit(inputs.slaves.clone(), &[port(MARATHON_LIBPROCESS_PORT)]));
@@ -109,6 +111,7 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
                 {"name": "MARATHON_MASTER", "value": cloud.zk_url(&cloud.spec.masters.zk_path)},
                 {"name": "MARATHON_ZK", "value": cloud.zk_url(&spec.zk_path)},
                 {"name": TASK_USER, "value": spec.task_user},
+                is_own.then(|| json!({"name": "MARATHON_METRICS_PORT", "value": MARATHON_METRICS_PORT.to_string()})),
                 secrets.map(|_| json!({"name": "MARATHON_SECRETS_DIRECTORY", "value": SECRETS_DIR})),
                 withholds_pull_configs.then(|| json!({"name": "MARATHON_WITHHOLD_PULL_CONFIGS", "value": "true"})),
                 has_ephemeral_agents.then(|| json!({"name": "MARATHON_EPHEMERAL_AGENTS", "value": "true"})),
@@ -116,6 +119,7 @@ fn template(inputs: &Inputs<'_>, spec: &Marathon) -> PodTemplateSpec {
             ],
             "ports": [
                 {"name": "http", "containerPort": MARATHON_PORT},
+                is_own.then(|| json!({"name": "metrics", "containerPort": MARATHON_METRICS_PORT})),
                 of_original(json!({"name": "libprocess", "containerPort": MARATHON_LIBPROCESS_PORT})),
             ],
             "resources": spec.needed_resources(),
