@@ -11,6 +11,7 @@ use mesoscloud_marathon_api::error::excerpt;
 use serde::Deserialize as _;
 use serde_json::{Map, Value};
 
+use crate::cloud::disk_usage::DOCKER_DATA_DIR;
 use crate::cloud::names::{POD_ENGINE_CONTAINER, POD_ENGINE_DIR};
 
 /// Reason: the slaves cannot start the app's container.
@@ -150,6 +151,11 @@ fn unmounted_host_path(app: &App, slaves: &Slaves) -> Option<Incompatibility> {
     })
 }
 
+/// Whether the engine in a slave's pod gets the one of `extraMounts` with this path. It has its own data directory.
+pub fn is_mounted_in_engine(path: &str) -> bool {
+    !Path::new(path).starts_with(DOCKER_DATA_DIR)
+}
+
 /// The paths in the engine's container that are what an app expects. A privileged container has the node's devices.
 fn engine_mounts(slaves: &Slaves) -> Vec<String> {
     let overrides = slaves
@@ -166,7 +172,7 @@ fn engine_mounts(slaves: &Slaves) -> Vec<String> {
         .map(|it| it.mount_path);
     let extra = slaves.extra_mounts.iter().map(|it| it.mount_path.clone());
     overridden
-        .chain(extra)
+        .chain(extra.filter(|path| is_mounted_in_engine(path)))
         .chain(["/dev", "/sys", POD_ENGINE_DIR].map(str::to_owned))
         .collect()
 }

@@ -1,12 +1,13 @@
 //! What is wrong with a container.
 
-use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus};
+use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Node};
 use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 use mesoscloud_common::cloud::sentence::sentence;
-use mesoscloud_common::cloud::{message, reason};
+use mesoscloud_common::cloud::{architecture, message, reason};
 
 use super::marathon_exit;
 use crate::state::member::HAS_SERVED;
@@ -14,6 +15,35 @@ use crate::state::member::HAS_SERVED;
 /// Restarts after which a program that keeps exiting needs a person. A few are normal at the start: Mesos and Marathon exit until ZooKeeper
 /// serves.
 const RESTARTS_OF_A_START: i32 = 5;
+
+/// Only a failure proves it, because a node may emulate another architecture.
+pub fn wrong_architecture(container: &ContainerStatus, node: Option<&Node>) -> Option<Finding> {
+    let state = container.state.as_ref().filter(|state| state.running.is_none())?;
+    let last = container
+        .last_state
+        .as_ref()
+        .and_then(|state| state.terminated.as_ref());
+    let exit = state
+        .terminated
+        .as_ref()
+        .or(last)
+        .and_then(|end| end.message.as_deref());
+    let waiting = state
+        .waiting
+        .as_ref()
+        .and_then(|waiting| waiting.message.as_deref());
+    exit.into_iter()
+        .chain(waiting)
+        .find(|message| architecture::is_mismatch_error(message))?;
+    let of_node = node.and_then(|node| node.labels().get(architecture::LABEL));
+    let of_node = of_node.map(|it| format!(" ({it})")).unwrap_or_default();
+    let what = format!(
+        "image {} is not for the architecture of its node{of_node}. Remedy: {}",
+        container.image,
+        architecture::REMEDY
+    );
+    Some(Finding::new(reason::WRONG_ARCHITECTURE, what))
+}
 
 /// What is wrong with a container at `now`, if anything.
 pub fn container_trouble(container: &ContainerStatus, now: Timestamp) -> Option<Finding> {

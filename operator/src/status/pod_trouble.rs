@@ -1,15 +1,15 @@
 //! What is wrong with a pod, and what a person can do about it.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
-use k8s_openapi::api::core::v1::{ContainerStatus, Node, NodeCondition, Pod};
+use k8s_openapi::api::core::v1::{NodeCondition, Pod};
 use kube::ResourceExt;
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::names::{disk_of, ordinal};
+use mesoscloud_common::cloud::reason;
 use mesoscloud_common::cloud::sentence::sentence;
-use mesoscloud_common::cloud::{architecture, reason};
 
-use super::container_trouble::{container_trouble, mentions_disk};
+use super::container_trouble::{container_trouble, mentions_disk, wrong_architecture};
 use super::count::Count;
 use crate::objects::inputs::Resources;
 use crate::objects::update::Origin;
@@ -123,35 +123,6 @@ fn find(component: Component, pod: &Pod, world: &World) -> Option<Finding> {
         found.message = format!("{} But {growing}.", found.message);
     }
     Some(found)
-}
-
-/// Only a failure proves it, because a node may emulate another architecture.
-fn wrong_architecture(container: &ContainerStatus, node: Option<&Node>) -> Option<Finding> {
-    let state = container.state.as_ref().filter(|state| state.running.is_none())?;
-    let last = container
-        .last_state
-        .as_ref()
-        .and_then(|state| state.terminated.as_ref());
-    let exit = state
-        .terminated
-        .as_ref()
-        .or(last)
-        .and_then(|end| end.message.as_deref());
-    let waiting = state
-        .waiting
-        .as_ref()
-        .and_then(|waiting| waiting.message.as_deref());
-    exit.into_iter()
-        .chain(waiting)
-        .find(|message| architecture::is_mismatch_error(message))?;
-    let of_node = node.and_then(|node| node.labels().get(architecture::LABEL));
-    let of_node = of_node.map(|it| format!(" ({it})")).unwrap_or_default();
-    let what = format!(
-        "image {} is not for the architecture of its node{of_node}. Remedy: {}",
-        container.image,
-        architecture::REMEDY
-    );
-    Some(Finding::new(reason::WRONG_ARCHITECTURE, what))
 }
 
 fn node_trouble(pod: &Pod, ready: &NodeCondition) -> String {

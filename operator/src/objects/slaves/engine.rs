@@ -1,8 +1,7 @@
 //! What a slave's pod needs to use the Docker engine that runs its tasks.
 
-use std::path::Path;
-
 use k8s_openapi::api::core::v1::ResourceRequirements;
+use mesoscloud_common::app::compatibility::is_mounted_in_engine;
 use mesoscloud_common::cloud::disk_usage::DOCKER_DATA_DIR;
 use mesoscloud_common::cloud::names::{POD_ENGINE_CONTAINER, POD_ENGINE_DIR, PULL_SECRETS_DIR};
 use mesoscloud_crds::spec::{Engine, Slaves};
@@ -88,10 +87,9 @@ impl DockerEngine {
         let mirrors = spec.pod_engine.registry_mirrors.iter();
         let mirrors = mirrors.map(|mirror| format!("--registry-mirror={mirror}"));
         let check = [PROGRAM, "preflight", "engine", "--socket", &socket];
-        let is_data = |path: &str| Path::new(path).starts_with(DOCKER_DATA_DIR);
         let extra_mounts = extra_mounts
             .iter()
-            .filter(|mount| !mount["mountPath"].as_str().is_some_and(is_data));
+            .filter(|mount| mount["mountPath"].as_str().is_some_and(is_mounted_in_engine));
         let sidecar = json!({
             "name": POD_ENGINE_CONTAINER,
             "image": spec.pod_engine.image,
