@@ -27,7 +27,7 @@ const SHORT: usize = 64 * 1024;
 /// Longest answer in bytes. A master needs a few thousand for each task, and Marathon for each app.
 const LONGEST: usize = 32 * 1024 * 1024;
 /// Longest wait for the rest of an answer after the first [`SHORT`] bytes.
-const LONG_TIME: Duration = Duration::from_secs(5);
+pub(crate) const LONG_TIME: Duration = Duration::from_secs(5);
 /// Turns to read answers longer than [`SHORT`] bytes.
 static TURNS: LazyLock<Turns> = LazyLock::new(Turns::default);
 
@@ -51,7 +51,15 @@ impl Deref for Text {
 
 /// Reads an answer of the program at this address. Fails if it is incomplete or too long. Only one answer longer than [`SHORT`] bytes is read
 /// at a time: tenants choose the programs that answer, and endless answers must not fill the memory of the operator, which all clouds share.
-pub async fn read<B>(mut body: B, from: Option<IpAddr>) -> Result<Text, Error>
+pub async fn read(
+    body: impl Body<Data = Bytes, Error: Into<Error>> + Unpin,
+    from: Option<IpAddr>,
+) -> Result<Text, Error> {
+    read_within(body, from, LONG_TIME).await
+}
+
+/// Like [`read`], with another timeout for a long response.
+pub(crate) async fn read_within<B>(mut body: B, from: Option<IpAddr>, limit: Duration) -> Result<Text, Error>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Into<Error>,
@@ -60,7 +68,7 @@ where
     if !read_until(&mut body, &mut bytes, SHORT).await? {
         let taken = TURNS.take(from).await;
         let rest = read_until(&mut body, &mut bytes, LONGEST);
-        let is_complete = timeout(LONG_TIME, rest).await;
+        let is_complete = timeout(limit, rest).await;
         TURNS.note(from, !matches!(is_complete, Ok(Ok(true))));
         if !is_complete?? {
             return Err(format!("the response is larger than {} MiB", LONGEST >> 20).into());

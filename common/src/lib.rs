@@ -4,6 +4,7 @@
 //! - [`cloud`]: the words of all parts: components, names, quorums, reasons, messages between releases;
 //! - [`election`]: who stands and who leads, in ZooKeeper;
 //! - [`http`] and [`login`]: requests to the programs of a cloud, and the passwords for those outside the cluster;
+//! - [`marathon`]: the client for Marathon's API;
 //! - [`reach`]: which addresses outside the cluster may be connected to;
 //! - [`yaml`]: the parser for the files of users;
 //! - the other files: what every long-running command needs.
@@ -15,6 +16,7 @@ pub mod election;
 pub mod exposition;
 pub mod http;
 pub mod login;
+pub mod marathon;
 pub mod reach;
 pub mod shutdown;
 pub mod telemetry;

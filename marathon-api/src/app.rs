@@ -288,7 +288,7 @@ impl App {
 
     /// The first part of a task id: `/shop/web` → `shop_web`.
     pub fn task_prefix(&self) -> String {
-        self.id.trim_start_matches('/').replace('/', "_")
+        crate::id::flatten(&self.id)
     }
 
     /// The definition as the API shows it.

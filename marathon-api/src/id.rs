@@ -1,4 +1,4 @@
-//! The ids of apps and groups, which are paths (`PathId.scala`).
+//! The ids of apps and groups, which are paths (`PathId.scala`), and the ids of tasks (`Task.scala`).
 
 use serde_json::Value;
 
@@ -23,6 +23,18 @@ pub(crate) fn is_name(text: &str, separators: &[u8]) -> bool {
         && bytes
             .iter()
             .all(|byte| is_alphanumeric(byte) || separators.contains(byte))
+}
+
+/// Whether any version of Marathon can have an app with this absolute id. Only then may it become part of a URL or of a configuration.
+pub fn is_app_id(id: &str) -> bool {
+    let is_segment = |segment: &str| {
+        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.".contains(c);
+        segment.starts_with(|c: char| c.is_ascii_alphanumeric()) && segment.chars().all(is_allowed)
+    };
+    id.len() <= 1024
+        && id
+            .strip_prefix('/')
+            .is_some_and(|path| path.split('/').all(is_segment))
 }
 
 /// Rejects an absolute id that no new app or group can have. Records and tasks are named after it.
@@ -93,6 +105,37 @@ pub fn is_below(id: &str, group: &str) -> bool {
     id != group && rest.is_some_and(|rest| rest.starts_with('/'))
 }
 
+/// An id as part of another name, such as a task's: `shop_web` for `/shop/web`. Ids contain no `_`.
+pub fn flatten(id: &str) -> String {
+    id.trim_start_matches('/').replace('/', "_")
+}
+
+/// The absolute id that [`flatten`] has turned into this name.
+pub fn unflatten(name: &str) -> String {
+    format!("/{}", name.replace('_', "/"))
+}
+
+/// The id of the app to which a task with this id belongs.
+pub fn app_of(id: &str) -> Option<String> {
+    let (prefix, _) = instance_of(id).rsplit_once(['.', '_'])?;
+    Some(unflatten(prefix))
+}
+
+/// A task's id without the container's name and the number of the attempt. Tasks that were taken over can have the ids of any
+/// version of the original, and these parts are optional there.
+pub fn instance_of(id: &str) -> &str {
+    let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    let id = id
+        .rsplit_once('.')
+        .filter(|(_, attempt)| is_number(attempt))
+        .map_or(id, |(rest, _)| rest);
+    let containers = ["._app", ".$anon"];
+    containers
+        .into_iter()
+        .find_map(|name| id.strip_suffix(name))
+        .unwrap_or(id)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -113,6 +156,28 @@ mod tests {
             "/a/versions",
         ] {
             assert!(check_new(invalid).is_err(), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn ids_of_every_version_name_their_app_and_their_instance() {
+        let uuid = "759afd71-015b-11f2-a5ab-da8c1767507f";
+        for app in ["/web", "/shop/web", "/a.b/1.2", "/a.instance-b", "/7"] {
+            let prefix = app[1..].replace('/', "_");
+            for (kind, rest) in [
+                ("_", ""),
+                (".", ""),
+                (".", ".3"),
+                (".marathon-", ".$anon"),
+                (".marathon-", ".$anon.2"),
+                (".marathon-", "._app.1"),
+                (".instance-", "._app.12"),
+            ] {
+                let instance = format!("{prefix}{kind}{uuid}");
+                let id = format!("{instance}{rest}");
+                assert_eq!(app_of(&id).as_deref(), Some(app), "{id}");
+                assert_eq!(instance_of(&id), instance);
+            }
         }
     }
 }

@@ -1,5 +1,9 @@
-//! The model of a Marathon app, as in the REST API of Marathon 1.11: types, ids, defaults, rules and the forms of earlier versions.
-//! It does no I/O.
+//! Marathon's formats, for every program that reads or writes them. This crate does no I/O.
+//!
+//! - [`app`] is the model of an app, as in the REST API of Marathon 1.11, with its defaults, rules and the forms of earlier versions.
+//! - [`id`] has the ids of apps and tasks.
+//! - [`responses`] reads what any Marathon since 1.1 returns, and [`outgoing`] prepares what it is sent.
+//! - [`stored`] reads the nodes in ZooKeeper.
 //!
 //! A request becomes an app in three steps:
 //!
@@ -13,20 +17,27 @@
 //! when they become stricter. For the same reason, a new rule belongs in [`validate`] and not in the schema.
 
 pub mod app;
+pub mod beginning;
 pub mod constraint;
 pub mod definition;
 pub mod error;
 pub mod id;
 mod legacy;
+pub mod lenient;
 pub mod limits;
 mod normalize;
+pub mod outgoing;
 mod pattern;
+pub mod ports;
 pub mod record;
 mod request;
+pub mod responses;
 pub mod schema;
 pub mod selector;
 pub mod shared;
+pub mod stored;
 pub mod support;
 pub mod takeover;
+pub mod task;
 pub mod time;
 pub mod validate;

@@ -11,7 +11,7 @@ use mesoscloud_common::election::candidate::{marathon, master, replica};
 use mesoscloud_common::election::folders::Election;
 use mesoscloud_common::election::four_letter::{mode, sessions};
 use mesoscloud_crds::quantity::{nano_units, same_quantity};
-use mesoscloud_operator::apps::event_stream::EventStream;
+use mesoscloud_marathon_api::responses::events::EventStream;
 use mesoscloud_sidecars::guard::recover::{ReplicaStatus, response, sender};
 use proptest::prelude::*;
 use proptest::test_runner::FileFailurePersistence;
@@ -101,11 +101,12 @@ proptest! {
 
     #[test]
     fn a_stream_of_events_tells_the_same_however_it_is_cut(input in input(), cuts in prop::collection::vec(1..40_usize, 1..9)) {
-        let whole = EventStream::default().read(&input);
-        let (mut stream, mut rest, mut found) = (EventStream::default(), &input[..], 0);
+        let open = || EventStream::new(&["deployment_info", "status_update_event"], 64);
+        let whole = open().read(&input);
+        let (mut stream, mut rest, mut found) = (open(), &input[..], Vec::new());
         for cut in cuts.iter().cycle() {
             let (piece, more) = rest.split_at(rest.len().min(*cut));
-            found += stream.read(piece);
+            found.extend(stream.read(piece));
             rest = more;
             if rest.is_empty() {
                 break;

@@ -12,6 +12,8 @@ use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::names::workload;
 use mesoscloud_common::cloud::reason;
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_marathon_api::responses::info::Info;
+use mesoscloud_marathon_api::stored::original::ELECTIONS;
 use reqwest::Method;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -22,8 +24,6 @@ use super::snapshot::child;
 use crate::cluster::cloud::Cloud;
 use crate::output::text::described;
 
-/// Folders in which Marathons elect their leader.
-const ELECTIONS: [&str; 2] = ["leader", "leader-curator"];
 /// Longest wait for the operator.
 const PAUSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest wait for the end of all Marathons, and of their sessions.
@@ -124,8 +124,8 @@ pub async fn await_leader(cloud: &Cloud) -> Result<Option<String>> {
 
 /// The id with which the leading Marathon has registered.
 pub async fn framework(cloud: &Cloud) -> Result<Option<String>> {
-    let info = cloud.request_marathon(Method::GET, "/v2/info").await?;
-    Ok(info["frameworkId"].as_str().map(str::to_owned))
+    let info = cloud.request_marathon(Method::GET, Info::PATH).await?;
+    Ok(serde_json::from_value::<Info>(info)?.framework())
 }
 
 /// The node of a Marathon in one of the elections, while there is any.

@@ -29,6 +29,8 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 pub enum Route<'a> {
     /// Through the API server.
     Forwarded(&'a Cloud),
+    /// Through the API server, without the credentials of an external cluster.
+    Anonymous(&'a Cloud),
     /// To its Service, from a pod in the same namespace.
     Direct(&'a Cloud),
 }
@@ -46,6 +48,7 @@ impl Session {
         let mut connection = JoinSet::new();
         let (login, address) = match route {
             Route::Forwarded(cloud) => (login(cloud).await?, forward(cloud, &mut connection).await?),
+            Route::Anonymous(cloud) => (None, forward(cloud, &mut connection).await?),
             Route::Direct(cloud) => {
                 let service = workload(&cloud.object.name_any(), Component::ZkProxy);
                 let port = cloud.object.spec.proxies.service.ports.zookeeper;

@@ -11,7 +11,7 @@ use crate::output::format::Output;
 use crate::output::table::table;
 
 /// An app or pod in the list for programs.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Listed {
     id: String,
@@ -33,24 +33,24 @@ Fields of `-o json`, for each app and pod:
 
 /// Prints the apps and pods of a cloud, including those without a MarathonApp.
 pub async fn print(cloud: &Cloud, output: Output) -> Result<()> {
-    let apps = apps_of(cloud).await?;
-    let apps = apps.iter().map(|app| Listed {
-        id: app.id().to_owned(),
-        is_pod: false,
-        ready: app.serving(),
-        desired: app.instances(),
-        marathon_app: app.declared.as_ref().map(ResourceExt::name_any),
-        addresses: app.addresses(),
-    });
-    let pods = pods_of(cloud).await?.into_iter().map(|pod| Listed {
-        id: pod.id,
+    let listed = |id: &str, (ready, desired)| Listed {
+        id: id.to_owned(),
+        ready,
+        desired,
+        ..Listed::default()
+    };
+    let mut all = Vec::new();
+    for app in apps_of(cloud).await? {
+        all.push(Listed {
+            marathon_app: app.declared.as_ref().map(ResourceExt::name_any),
+            addresses: app.addresses()?,
+            ..listed(app.id(), app.counts()?)
+        });
+    }
+    all.extend(pods_of(cloud).await?.iter().map(|pod| Listed {
         is_pod: true,
-        ready: pod.serving,
-        desired: pod.instances,
-        marathon_app: None,
-        addresses: Vec::new(),
-    });
-    let all: Vec<_> = apps.chain(pods).collect();
+        ..listed(&pod.id, pod.counts())
+    }));
     output.print(&all, || {
         let mut rows = vec![["APP", "READY", "MARATHONAPP", "ADDRESSES"].map(str::to_owned)];
         rows.extend(all.iter().map(|listed| {

@@ -6,8 +6,9 @@ use std::io::{self, ErrorKind};
 use anyhow::{Error, Result, bail, ensure};
 use clap::Args;
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_marathon_api::stored::inventory::Inventory;
 
-use crate::backup::inventory::Inventory;
+use crate::backup::inventory::inventory;
 use crate::backup::marathon;
 use crate::backup::save::{write, wrong_state};
 use crate::backup::session::Route;
@@ -87,7 +88,7 @@ impl Backup {
         };
         let nodes = Snapshot::read(route, path, &place.scratch()).await?;
         ensure!(nodes.has(path), "ZooKeeper has no {path}");
-        let inventory = Inventory::read(nodes.nodes(), marathon)?;
+        let inventory = inventory(nodes.nodes(), marathon)?;
         // A restore may have begun meanwhile.
         let now = marathon::get(cloud).await?.object;
         refuse_wrong_state(&now)?;

@@ -222,10 +222,9 @@ async fn ask_marathon(client: &Client, (namespace, name): &CloudName) -> Result<
         object: clouds.get(name).await?,
     };
     let (apps, pods) = (apps_of(&cloud).await?, pods_of(&cloud).await?);
-    let apps = apps.iter();
-    let apps = apps.map(|app| (app.id().to_owned(), (app.serving(), app.instances())));
-    let pods = pods.into_iter().map(|pod| (pod.id, (pod.serving, pod.instances)));
-    Ok(apps.chain(pods).collect())
+    let apps = apps.iter().map(|app| Ok((app.id().to_owned(), app.counts()?)));
+    let pods = pods.iter().map(|pod| Ok((pod.id.clone(), pod.counts())));
+    apps.chain(pods).collect()
 }
 
 /// Waits until as many instances of each app and pod serve as `before`.

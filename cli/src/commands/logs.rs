@@ -8,13 +8,14 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 use mesoscloud_common::cloud::component::Component;
+use mesoscloud_marathon_api::responses::app::AppState;
+use mesoscloud_marathon_api::responses::envelopes::One;
 use reqwest::Method;
-use serde_json::Value;
+use serde_json::from_value;
 use tokio::io::{stderr, stdout};
 
 use crate::cluster::cloud::Cloud;
 use crate::marathon::apps;
-use crate::output::json::items;
 use crate::output::text::escaped;
 
 /// Slaves that are searched at the same time.
@@ -57,10 +58,11 @@ impl Logs {
             .request_marathon(Method::GET, &format!("/v2/apps/{id}"))
             .await
             .with_context(|| format!("app /{id}"))?;
+        let One { app } = from_value(app)?;
         let task = if self.previous {
-            failed_task(&app["app"]).with_context(|| format!("no task of app /{id} has failed"))?
+            failed_task(&app).with_context(|| format!("no task of app /{id} has failed"))?
         } else {
-            newest_task(&app["app"]).with_context(|| format!("app /{id} has not had a task yet"))?
+            newest_task(&app).with_context(|| format!("app /{id} has not had a task yet"))?
         };
         let file = if self.stderr { "stderr" } else { "stdout" };
         let selected = ListParams::default().labels(&cloud.selector(Component::Slave));
@@ -105,16 +107,16 @@ impl Logs {
 }
 
 /// Id of the task that started last; if none is running, of the last one that failed; otherwise of one that is about to start.
-fn newest_task(app: &Value) -> Option<&str> {
-    let running = items(&app["tasks"]).filter(|task| task["startedAt"].is_string());
-    let newest = running.max_by_key(|task| task["startedAt"].as_str());
-    let newest = newest.and_then(|task| task["id"].as_str());
-    newest.or(failed_task(app)).or(app["tasks"][0]["id"].as_str())
+fn newest_task(app: &AppState) -> Option<&str> {
+    let running = app.tasks.iter().filter(|task| task.started_at.is_some());
+    let newest = running.max_by_key(|task| &task.started_at);
+    let [newest, first] = [newest, app.tasks.first()].map(|task| Some(task?.id.as_str()));
+    newest.or(failed_task(app)).or(first)
 }
 
 /// Id of the task that failed last.
-fn failed_task(app: &Value) -> Option<&str> {
-    app["lastTaskFailure"]["taskId"].as_str()
+fn failed_task(app: &AppState) -> Option<&str> {
+    Some(&app.last_task_failure.as_ref()?.task_id)
 }
 
 #[cfg(test)]
@@ -165,7 +167,7 @@ mod tests {
             (&json!([]), &none, None),
         ] {
             let app = json!({"tasks": tasks, "lastTaskFailure": failure});
-            assert_eq!(newest_task(&app), expected);
+            assert_eq!(newest_task(&from_value(app).unwrap()), expected);
         }
     }
 }

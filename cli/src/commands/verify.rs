@@ -1,6 +1,5 @@
 //! Tests a running cloud: its members, its proxies, and an app.
 
-use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
@@ -16,14 +15,13 @@ use mesoscloud_crds::MarathonApp;
 use mesoscloud_crds::spec::Containerizer;
 use reqwest::{ClientBuilder, StatusCode};
 use serde_json::{Value, json};
-use tokio::io::copy_bidirectional;
-use tokio::net::TcpListener;
 use tokio::signal::ctrl_c;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::timeout;
 use uuid::Uuid;
-use zookeeper_client::{Acls, Client as ZooKeeper, CreateMode};
+use zookeeper_client::{Acls, CreateMode};
 
+use crate::backup::session::{Route, Session};
 use crate::cluster::cloud::Cloud;
 use crate::cluster::forward::{Destination, Forward};
 use crate::output::text::{described, escaped};
@@ -179,21 +177,9 @@ async fn zookeeper(cloud: &Cloud, replicas: i32) -> Result<String> {
 
 /// A client can write, read and delete. In an external estate it only reads.
 async fn zookeeper_proxy(cloud: &Cloud) -> Result<String> {
-    let proxy = Destination::Selected(cloud.selector(Component::ZkProxy));
-    let forward = Forward::open(cloud.api(), proxy, ZOOKEEPER_PORT)?;
-    // This client only supports TCP. All users of the machine can connect to the port, so it accepts a single connection.
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-    let address = listener.local_addr()?.to_string();
-    let forwarded = async {
-        let (mut client, _) = listener.accept().await?;
-        drop(listener);
-        copy_bidirectional(&mut client, &mut forward.connect().await?).await?;
-        bail!("the connection was closed")
-    };
     let used = async {
-        // A server of version 3.4 drops the connection of a client that uses a newer protocol.
-        let client = ZooKeeper::connector().with_server_version(3, 4, 8);
-        let client = client.connect(&address).await?;
+        let session = Session::open(Route::Anonymous(cloud)).await?;
+        let client = &session.client;
         if cloud.object.spec.external.is_some() {
             client.check_stat("/").await?;
             return Ok("a client could read".to_owned());
@@ -209,13 +195,7 @@ async fn zookeeper_proxy(cloud: &Cloud) -> Result<String> {
         client.delete(&path, None).await?;
         Ok("a client could write, read and delete".to_owned())
     };
-    let outcome = async {
-        tokio::select! {
-            outcome = used => outcome,
-            ended = forwarded => ended,
-        }
-    };
-    timeout(TIMEOUT, outcome).await.context("it does not respond")?
+    timeout(TIMEOUT, used).await.context("it does not respond")?
 }
 
 /// Each master serves its page.

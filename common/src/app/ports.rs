@@ -1,121 +1,14 @@
-//! The ports of an app, in the form of any version of Marathon.
+//! The ports of an app as they are on Kubernetes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde::de::IgnoredAny;
+use mesoscloud_marathon_api::ports::{Declared, PortFields, fixed};
 use serde_json::Value;
-
-use super::lenient::or_default;
 
 /// The first port for apps that let Marathon choose.
 const FIRST_CHOICE: u64 = 10000;
 /// The prefix of the labels in which DC/OS has the virtual addresses of a port.
 pub const VIP: &str = "VIP_";
-
-/// The fields of an app that describe its ports.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct PortFields {
-    #[serde(deserialize_with = "or_default")]
-    container: Container,
-    #[serde(deserialize_with = "or_default")]
-    ip_address: Option<IpAddress>,
-    #[serde(deserialize_with = "or_default")]
-    port_definitions: Option<Vec<Entry>>,
-    #[serde(deserialize_with = "or_default")]
-    ports: Option<Vec<Entry>>,
-    #[serde(deserialize_with = "or_default")]
-    labels: BTreeMap<String, Value>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Container {
-    #[serde(deserialize_with = "or_default")]
-    docker: Docker,
-    #[serde(deserialize_with = "or_default")]
-    port_mappings: Option<Vec<Entry>>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Docker {
-    #[serde(deserialize_with = "or_default")]
-    network: String,
-    #[serde(deserialize_with = "or_default")]
-    port_mappings: Option<Vec<Entry>>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct IpAddress {
-    #[serde(deserialize_with = "or_default")]
-    discovery: Discovery,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Discovery {
-    #[serde(deserialize_with = "or_default")]
-    ports: Option<Vec<Entry>>,
-}
-
-/// An item of any list of ports.
-#[derive(Debug, Deserialize)]
-#[serde(untagged)]
-enum Entry {
-    Number(u64),
-    Fields(Declared),
-    Invalid(IgnoredAny),
-}
-
-/// A port as the app declares it. For each number, 0 lets Marathon choose.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Declared {
-    /// Its name.
-    #[serde(deserialize_with = "or_default")]
-    pub name: Option<String>,
-    /// Of a port mapping, or of an app with its own IP address: where the app listens.
-    #[serde(alias = "number", deserialize_with = "or_default")]
-    pub container_port: Option<u64>,
-    /// Of a port mapping: the node's port.
-    #[serde(deserialize_with = "or_default")]
-    pub host_port: Option<u64>,
-    /// Of a port mapping: the service port.
-    #[serde(deserialize_with = "or_default")]
-    pub service_port: Option<u64>,
-    /// Of a port definition: the service port, which with `requirePorts` is also the node's.
-    #[serde(deserialize_with = "or_default")]
-    pub port: Option<u64>,
-    #[serde(deserialize_with = "or_default")]
-    protocol: Option<String>,
-    /// Its labels.
-    #[serde(deserialize_with = "or_default")]
-    pub labels: BTreeMap<String, Value>,
-}
-
-impl Declared {
-    /// `TCP`, `UDP` or both.
-    pub fn protocols(&self) -> Vec<&'static str> {
-        let protocols = self.protocol.as_deref().unwrap_or("tcp").split(',');
-        protocols
-            .map(|protocol| {
-                if protocol.eq_ignore_ascii_case("udp") {
-                    "UDP"
-                } else {
-                    "TCP"
-                }
-            })
-            .collect()
-    }
-
-    /// Its service port, unless Marathon has yet to choose one.
-    pub fn service_port(&self) -> Option<u64> {
-        fixed(self.service_port).or(fixed(self.port))
-    }
-}
 
 /// The host and the port of a virtual address, such as `/shop/db:5432`. It has no port unless a Service can have that number.
 pub fn virtual_address(label: &Value) -> Option<(&str, Option<u64>)> {
@@ -126,10 +19,6 @@ pub fn virtual_address(label: &Value) -> Option<(&str, Option<u64>)> {
 /// The number in a label, if a Service can have it as a port.
 pub fn valid_port(label: &str) -> Option<u64> {
     fixed(label.trim().parse::<u16>().ok().map(u64::from))
-}
-
-fn fixed(port: Option<u64>) -> Option<u64> {
-    port.filter(|port| *port > 0)
 }
 
 /// One port of an app, as it is on Kubernetes.
@@ -153,58 +42,14 @@ pub struct Port {
     pub virtual_addresses: Vec<(String, Option<u64>)>,
 }
 
-impl PortFields {
-    /// Reads them from an app. Fields of the wrong type count as missing.
-    pub fn of<'a>(app: impl serde::Deserializer<'a>) -> Self {
-        Self::deserialize(app).unwrap_or_default()
-    }
-
-    /// The app's labels whose values are text.
-    pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
-        let labels = self.labels.iter();
-        labels.filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
-    }
-
-    /// The value of marathon-lb's label for the port with this index, such as `HAPROXY_0_VHOST` for `VHOST`.
-    pub fn balancer_label(&self, index: usize, setting: &str) -> Option<&str> {
-        self.labels.get(&format!("HAPROXY_{index}_{setting}"))?.as_str()
-    }
-
-    /// The lists that can have the ports. The first one that is not empty counts.
-    fn lists(&self) -> [Option<&Vec<Entry>>; 5] {
-        let docker = &self.container.docker;
-        // Marathon ignores mappings on the node's network.
-        let is_mapped = !docker.network.eq_ignore_ascii_case("HOST");
-        let discovery = self.ip_address.as_ref().map(|address| &address.discovery);
-        [
-            docker.port_mappings.as_ref().filter(|_| is_mapped),
-            self.container.port_mappings.as_ref().filter(|_| is_mapped),
-            discovery.and_then(|discovery| discovery.ports.as_ref()),
-            self.port_definitions.as_ref(),
-            self.ports.as_ref(),
-        ]
-    }
-
-    /// The ports that the app declares, in Marathon's order.
-    pub fn declared(&self) -> impl Iterator<Item = Declared> {
-        let list = self.lists().into_iter().flatten().find(|list| !list.is_empty());
-        list.into_iter().flatten().map(|entry| match entry {
-            Entry::Number(port) => Declared {
-                port: Some(*port),
-                ..Declared::default()
-            },
-            Entry::Fields(declared) => declared.clone(),
-            Entry::Invalid(_) => Declared::default(),
-        })
-    }
-
-    /// All ports of the app as they are on Kubernetes, in Marathon's order.
-    pub fn ports(&self) -> Vec<Port> {
+impl Port {
+    /// All ports of an app, in Marathon's order.
+    pub fn all(fields: &PortFields) -> Vec<Self> {
         let port = |index, declared, choice| {
-            let balanced = self.balancer_label(index, "PORT").and_then(valid_port);
+            let balanced = fields.balancer_label(index, "PORT").and_then(valid_port);
             Port::new(declared, balanced, choice)
         };
-        let declared = || self.declared().enumerate();
+        let declared = || fields.declared().enumerate();
         let fixed = declared().flat_map(|(index, declared)| port(index, declared, 0).known);
         let mut taken: BTreeSet<_> = fixed.collect();
         let (mut ports, mut choice, mut targets) = (Vec::new(), FIRST_CHOICE, BTreeMap::new());
@@ -232,19 +77,14 @@ impl PortFields {
             taken.extend([port.container, service]);
             ports.push(port);
         }
-        // An app that defines no ports gets one from Marathon, which newer versions call by this name. An empty list means none.
-        if self.ip_address.is_none() && self.lists().iter().all(Option::is_none) {
-            let default = Declared {
-                name: Some("default".to_owned()),
-                ..Declared::default()
-            };
-            ports.push(Port::new(default, None, FIRST_CHOICE));
-        }
+        ports.extend(
+            fields
+                .default_port()
+                .map(|port| Self::new(port, None, FIRST_CHOICE)),
+        );
         ports
     }
-}
 
-impl Port {
     /// `balanced` is the number in marathon-lb's label. If Marathon chooses the number, the app listens on $PORT0, which is set to `choice`.
     fn new(declared: Declared, balanced: Option<u64>, choice: u64) -> Self {
         let labels = declared.labels.iter().filter(|(name, _)| name.starts_with(VIP));
@@ -323,7 +163,7 @@ mod tests {
             (json!({"portDefinitions": []}), vec![]),
             (json!({"ipAddress": {}}), vec![]),
         ] {
-            let ports = PortFields::of(&app).ports();
+            let ports = Port::all(&PortFields::of(&app));
             let found: Vec<_> = ports.iter().map(|port| (port.service, port.container)).collect();
             assert_eq!(found, expected, "{app}");
         }

@@ -78,10 +78,10 @@ pub fn service_name(text: &str, longest: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use mesoscloud_marathon_api::ports::PortFields;
     use serde_json::json;
 
     use super::*;
-    use crate::app::ports::PortFields;
 
     #[test]
     fn no_combination_of_numbers_loses_a_port_or_routes_it_to_another() {
@@ -94,7 +94,7 @@ mod tests {
         for case in 0..27 * 27 * 27 {
             let chosen = [1, 27, 27 * 27].map(|digit| &mappings[case / digit % 27]);
             let app = json!({"container": {"portMappings": chosen}});
-            let ports = PortFields::of(&app).ports();
+            let ports = Port::all(&PortFields::of(&app));
             let service = service_ports(&ports);
             for port in &ports {
                 let routed = service.iter().find(|routed| routed.port == port.service);
@@ -160,7 +160,7 @@ mod tests {
         ] {
             let app =
                 json!({"container": {"portMappings": mappings}, "labels": {"HAPROXY_0_PORT": balancer_port}});
-            let ports = service_ports(&PortFields::of(&app).ports()).into_iter();
+            let ports = service_ports(&Port::all(&PortFields::of(&app))).into_iter();
             let ports = ports.map(|port| format!("{} {} {}", port.name, port.port, port.protocol));
             assert_eq!(ports.collect::<Vec<_>>().join(", "), expected, "{app}");
         }

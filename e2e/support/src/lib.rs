@@ -16,6 +16,7 @@ mod port;
 mod program;
 pub mod released;
 pub mod s3;
+pub mod serving;
 pub mod testbed;
 pub mod wait;
 pub mod zookeeper;

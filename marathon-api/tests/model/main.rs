@@ -2,7 +2,9 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod inventory;
 mod policy;
+mod ports;
 mod properties;
 mod rules;
 mod stored;

@@ -4,29 +4,12 @@ use std::collections::BTreeSet;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::shared::Shared;
+pub use mesoscloud_marathon_api::stored::own::Key;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::apps::deployment::DeploymentEvent;
 use crate::mesos::Call;
-
-/// What is stored under one name, and written anew as a whole.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Key {
-    /// The framework's id.
-    Framework,
-    /// The definition of an app.
-    App(String),
-    Group(String),
-    /// The tasks of an app, its reservations, and its last failure.
-    Tasks(String),
-    /// The deployment that leads to this version.
-    Deployment(String),
-    /// The step that this deployment has reached.
-    Step(String),
-    /// What the change that led to this version has replaced.
-    History(String),
-}
 
 /// What an event says, besides its kind and its time.
 #[derive(Debug, Serialize)]

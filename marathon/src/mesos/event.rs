@@ -1,6 +1,7 @@
 //! What a master sends to a framework.
 
-use serde::{Deserialize, Serialize};
+use mesoscloud_marathon_api::task::TaskState;
+use serde::Deserialize;
 
 use super::offer::Offer;
 use super::values::{Id, Nanoseconds};
@@ -114,56 +115,5 @@ impl TaskStatus {
                 it.protocol.as_deref().unwrap_or("IPv4"),
             ))
         })
-    }
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum TaskState {
-    #[default]
-    #[serde(rename = "TASK_STAGING")]
-    Staging,
-    #[serde(rename = "TASK_STARTING")]
-    Starting,
-    #[serde(rename = "TASK_RUNNING")]
-    Running,
-    #[serde(rename = "TASK_KILLING")]
-    Killing,
-    #[serde(rename = "TASK_UNREACHABLE")]
-    Unreachable,
-    #[serde(rename = "TASK_FINISHED")]
-    Finished,
-    #[serde(rename = "TASK_FAILED")]
-    Failed,
-    #[serde(rename = "TASK_KILLED")]
-    Killed,
-    #[serde(rename = "TASK_ERROR")]
-    Error,
-    #[serde(rename = "TASK_LOST")]
-    Lost,
-    #[serde(rename = "TASK_DROPPED")]
-    Dropped,
-    #[serde(rename = "TASK_GONE")]
-    Gone,
-    #[serde(rename = "TASK_GONE_BY_OPERATOR")]
-    GoneByOperator,
-    #[serde(rename = "TASK_UNKNOWN")]
-    Unknown,
-    /// A state of a newer Mesos.
-    #[serde(other)]
-    Unrecognized,
-}
-
-impl TaskState {
-    /// Whether the task has ended. A state that is not known here does not say so.
-    pub fn is_terminal(self) -> bool {
-        !matches!(
-            self,
-            Self::Staging
-                | Self::Starting
-                | Self::Running
-                | Self::Killing
-                | Self::Unreachable
-                | Self::Unrecognized
-        )
     }
 }

@@ -11,8 +11,10 @@ mod record_io;
 mod resource;
 mod values;
 
+pub use mesoscloud_marathon_api::task::TaskState;
+
 pub use self::call::{Call, Filters, FrameworkInfo, FrameworkRoles, Operations, Request, TaskRef};
-pub use self::event::{Event, Source, TaskState, TaskStatus};
+pub use self::event::{Event, Source, TaskStatus};
 pub use self::launch::*;
 pub use self::offer::{Attribute, Offer, Text};
 pub use self::operator::{Agents, Frameworks};

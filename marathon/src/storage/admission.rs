@@ -1,17 +1,12 @@
 //! Whether this Marathon may stand for election where an original is, or was.
 
 use mesoscloud_marathon_api::record::decode;
+use mesoscloud_marathon_api::stored::original::{FENCE, STORAGE_VERSION};
 use mesoscloud_marathon_api::takeover::{MARK_NODE, Mark, Phase};
 use zookeeper_client as zk;
 
 use super::error::StorageError;
 use super::zookeeper::Ensemble;
-
-/// The node that every original reads when it is elected, before it registers with Mesos (`Migration.scala`).
-pub const STORAGE_VERSION: &str = "state/internal:storage:version";
-/// What a takeover writes there. The original cannot read it, because no protobuf message begins with `f`, and so does not lead.
-pub const FENCE: &[u8] =
-    b"fenced by MesosCloud's Marathon; `mesoscloud-marathon takeover revert` takes the fence away";
 
 /// Reads the node [`MARK_NODE`].
 pub fn read_mark(data: Option<&[u8]>) -> Result<Option<Mark>, String> {

@@ -4,6 +4,7 @@
 //! release whose data they would damage increases [`REVISION`], and writes it to the node `oldest-writer` before anything else. Release
 //! 1ae1563 does not know that node, but it does not lead if a record has another format than 1 ([`mesoscloud_marathon_api::record`]).
 
+use mesoscloud_marathon_api::stored::own::OLDEST_WRITER;
 use zookeeper_client as zk;
 
 use super::error::StorageError;
@@ -11,8 +12,6 @@ use super::zookeeper::Ensemble;
 
 /// The revision of the stored data that this program understands.
 const REVISION: u32 = 1;
-/// Contains the oldest revision that a program must understand in order to write, as a decimal number. Without it, that is 1.
-const OLDEST_WRITER: &str = "oldest-writer";
 
 /// Fails if a newer release has stored data that this one would damage.
 pub async fn check_revision(client: &zk::Client, ensemble: &Ensemble) -> Result<(), StorageError> {

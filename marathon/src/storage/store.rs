@@ -14,6 +14,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures::future::try_join_all;
 use mesoscloud_marathon_api::record::{decode, encode};
+use mesoscloud_marathon_api::stored::own::{DIRECTORIES, VERSIONS, node_of_part, part_of_node};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use zookeeper_client as zk;
@@ -23,7 +24,7 @@ use super::compatibility::check_revision;
 use super::error::StorageError;
 use super::zookeeper::{self, Ensemble, retry};
 use crate::engine::State;
-use crate::engine::stored::records::{Change, DIRECTORIES};
+use crate::engine::stored::records::Change;
 
 /// The largest node and the largest transaction, in bytes. In the journal, they take a third more.
 pub const MAX_SIZE: usize = 400 * 1024;
@@ -66,7 +67,7 @@ impl Store {
         check_revision(&store.client, ensemble).await?;
         check_admission(&store.client, ensemble).await?;
         let options = zk::CreateMode::Persistent.with_acls(store.acl);
-        let directories = DIRECTORIES.iter().chain([&JOURNAL, &"versions"]);
+        let directories = DIRECTORIES.iter().chain([&JOURNAL, &VERSIONS]);
         let directories: Vec<String> = directories.map(|directory| store.path(directory)).collect();
         try_join_all(
             directories
@@ -101,8 +102,8 @@ impl Store {
         let names = self.nodes.iter().filter(|name| *name != JOURNAL);
         let mut nodes: Vec<(&str, usize, &String)> = names
             .map(|node| {
-                let (name, part) = node.split_once('~').unwrap_or((node, "0"));
-                (name, part.parse().unwrap_or_default(), node)
+                let (name, part) = part_of_node(node);
+                (name, part, node)
             })
             .collect();
         nodes.sort_unstable();
@@ -303,13 +304,5 @@ impl Store {
         self.nodes.extend(parts.iter().cloned());
         let removals: Vec<Change> = parts.into_iter().map(|part| (part, None)).collect();
         self.transact(&removals).await
-    }
-}
-
-/// The name of the node with one part of a record.
-pub fn node_of_part(record: &str, part: usize) -> String {
-    match part {
-        0 => record.to_owned(),
-        part => format!("{record}~{part}"),
     }
 }

@@ -7,6 +7,7 @@ use futures::future::{join_all, try_join_all};
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::record::{decode, encode};
 use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::stored::own::VERSIONS;
 use tokio::sync::mpsc;
 use zookeeper_client as zk;
 
@@ -14,7 +15,6 @@ use super::error::StorageError;
 use super::retention::{Retention, Version};
 use super::zookeeper::{self, Ensemble, retry};
 
-const DIRECTORY: &str = "versions";
 /// How many apps or versions are cleaned up at a time. Transactions wait behind these requests.
 const BATCH: usize = 64;
 
@@ -47,7 +47,7 @@ fn name_of(app: &str) -> String {
 
 /// The node of a version, below `<zk path>/mesoscloud`.
 pub fn node_of(app: &App) -> String {
-    format!("{DIRECTORY}/{}/{}", name_of(&app.id), app.version)
+    format!("{VERSIONS}/{}/{}", name_of(&app.id), app.version)
 }
 
 impl Versions {
@@ -56,7 +56,7 @@ impl Versions {
         let versions = Self {
             client,
             acl: ensemble.acl(),
-            base: format!("{}/{DIRECTORY}", ensemble.state_path()),
+            base: format!("{}/{VERSIONS}", ensemble.state_path()),
             notices: sender,
         };
         let cleanup = Cleanup {

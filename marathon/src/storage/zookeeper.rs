@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
+use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 use zookeeper_client as zk;
 
 use super::error::{StorageError, is_connection_loss};
 
-/// The directory with all that this Marathon stores, below its path.
-pub const OWN_DIRECTORY: &str = "mesoscloud";
 /// The pause between two attempts to connect.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// Servers grant no shorter sessions anyway, and the client gives up connecting after this time.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::takeover::{Change, ChangeKind};
 
 use super::instances::Instance;
@@ -10,7 +11,6 @@ use super::nodes::Nodes;
 use crate::engine::apps::tree::{Group, Tree};
 use crate::engine::tasks::reservation::{InstanceKey, Reservation};
 use crate::engine::{Rules, State};
-use crate::storage::zookeeper::OWN_DIRECTORY;
 
 /// The stored state, and the ids of the apps and groups whose records cannot be read.
 pub fn own_state(nodes: &Nodes) -> (State, BTreeSet<String>) {

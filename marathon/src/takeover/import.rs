@@ -5,23 +5,26 @@ use std::collections::{BTreeMap, BTreeSet};
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::record::encode;
 use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::stored::instance::ReservationState;
+use mesoscloud_marathon_api::stored::original::Layout;
+use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::takeover::Original;
+use mesoscloud_marathon_api::task::IpAddress;
 use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::instances::{Instance, ReservationState};
-use super::layout::{Layout, Stamp};
+use super::instances::Instance;
+use super::layout::Stamp;
 use super::nodes::divide;
 use crate::engine::apps::tree::{Group, Tree};
 use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::tasks::health::{Health, ShownHealth};
 use crate::engine::tasks::ports;
 use crate::engine::tasks::reservation::{Reservation, Stage};
-use crate::engine::tasks::task::{IpAddress, Task, TaskFailure};
+use crate::engine::tasks::task::{Task, TaskFailure};
 use crate::engine::{Rules, State};
 use crate::mesos::TaskState;
 use crate::storage::versions;
-use crate::storage::zookeeper::OWN_DIRECTORY;
 
 /// The original as its API has shown it. It stays stored after the commit, because the way back compares with it.
 #[derive(Debug, Serialize, Deserialize)]

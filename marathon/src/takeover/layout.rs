@@ -1,113 +1,20 @@
-//! Where the original keeps what a takeover looks at (`marathon.proto`).
-//!
-//! | | up to 1.3, each in a `ZKStoreEntry` | from 1.4 on |
-//! |---|---|---|
-//! | the tree of groups and apps | `group:root` | `group/2/root` |
-//! | the framework's id | `framework:id` | `framework-id/b/id` |
-//! | deployments | `deployment:ID` | `deployment/7/ID` |
-//! | tasks | `task:ID` | `instance/7/ID` |
+//! Finds what a takeover looks at among the original's nodes.
 
 use std::collections::BTreeSet;
-use std::io::Read as _;
 
-use flate2::read::GzDecoder;
+use mesoscloud_marathon_api::stored::original::{ELECTIONS, Layout, STORAGE_VERSION};
+use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::takeover::MARK_NODE;
-use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::nodes::{Node, Nodes};
-use super::protobuf::Message;
-use crate::storage::admission::STORAGE_VERSION;
-use crate::storage::zookeeper::OWN_DIRECTORY;
 
-/// The directories of the elections. MesosCloud's Marathon and the original since 1.3 use the first, earlier ones the second.
-pub const ELECTIONS: [&str; 2] = ["leader-curator", "leader"];
-/// How large a compressed value can become.
-const MAX_VALUE_BYTES: u64 = 128 << 20;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Layout {
-    Flat,
-    Nested,
-}
-
-impl Layout {
-    /// The layout of the original with this major and minor version.
-    pub fn of(version: (u32, u32)) -> Self {
-        if version < (1, 4) {
-            Self::Flat
-        } else {
-            Self::Nested
-        }
-    }
-
-    /// The paths of the root group and of the framework's id, and how those of deployments and of tasks begin.
-    fn paths(self) -> [&'static str; 4] {
-        match self {
-            Self::Flat => [
-                "state/group:root",
-                "state/framework:id",
-                "state/deployment:",
-                "state/task:",
-            ],
-            Self::Nested => [
-                "state/group/2/root",
-                "state/framework-id/b/id",
-                "state/deployment/",
-                "state/instance/",
-            ],
-        }
-    }
-
-    /// The value in a node.
-    pub fn value(self, data: &[u8]) -> Option<Vec<u8>> {
-        if self == Self::Nested {
-            return Some(data.to_vec());
-        }
-        let entry = Message::parse(data)?;
-        let (value, is_compressed) = (entry.slices(3).last()?, entry.number(4) == Some(1));
-        if !is_compressed {
-            return Some(value.to_vec());
-        }
-        let mut plain = Vec::new();
-        GzDecoder::new(value)
-            .take(MAX_VALUE_BYTES)
-            .read_to_end(&mut plain)
-            .ok()?;
-        Some(plain)
-    }
-
-    /// The version of the root group, unless it cannot be read. There is no node before the first change.
-    pub fn root_version(self, nodes: &Nodes) -> Option<Timestamp> {
-        let [root, ..] = self.paths();
-        let version: Timestamp = Message::parse(&self.value(nodes.data(root)?)?)?
-            .text(2)?
-            .parse()
-            .ok()?;
-        // The API shows milliseconds.
-        version.to_string().parse().ok()
-    }
-
-    pub fn task_nodes(self, nodes: &Nodes) -> impl Iterator<Item = (&String, &Node)> {
-        let [.., tasks] = self.paths();
-        with_data(nodes, tasks)
-    }
-
-    pub fn stamp(self, nodes: &Nodes) -> Stamp {
-        let [root, framework, deployments, _] = self.paths();
-        let value = |path| self.value(nodes.data(path)?).filter(|value| !value.is_empty());
-        Stamp {
-            root: value(root).map(|root| format!("{:x}", Sha256::digest(root))),
-            framework: value(framework).and_then(|id| Message::parse(&id)?.text(1)),
-            deployments: with_data(nodes, deployments)
-                .map(|(path, _)| path.clone())
-                .collect(),
-        }
-    }
-}
-
-fn with_data<'a>(nodes: &'a Nodes, prefix: &str) -> impl Iterator<Item = (&'a String, &'a Node)> + use<'a> {
+/// The nodes that have data, and whose paths begin with this text.
+pub fn with_data<'a>(
+    nodes: &'a Nodes,
+    prefix: &str,
+) -> impl Iterator<Item = (&'a String, &'a Node)> + use<'a> {
     nodes
         .starting_with(prefix)
         .filter(|(_, node)| !node.data.is_empty())
@@ -123,6 +30,20 @@ pub struct Stamp {
 }
 
 impl Stamp {
+    pub fn of(layout: Layout, nodes: &Nodes) -> Self {
+        let [root, framework, deployments, _] = layout.paths();
+        let root = nodes.data(root).and_then(|data| layout.value(data));
+        Self {
+            root: root
+                .filter(|root| !root.is_empty())
+                .map(|root| format!("{:x}", Sha256::digest(root))),
+            framework: nodes.data(framework).and_then(|data| layout.framework(data)),
+            deployments: with_data(nodes, deployments)
+                .map(|(path, _)| path.clone())
+                .collect(),
+        }
+    }
+
     /// Whether nothing has changed since an earlier moment. The node of a deployment can outlast it.
     pub fn is_unchanged_since(&self, earlier: &Self) -> bool {
         (&self.root, &self.framework) == (&earlier.root, &earlier.framework)
@@ -168,10 +89,6 @@ pub fn is_needed(path: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
-
-    use flate2::write::GzEncoder;
-
     use super::*;
 
     #[test]
@@ -192,20 +109,6 @@ mod tests {
         ] {
             assert_eq!(is_needed(path), expected, "{path}");
         }
-    }
-
-    #[test]
-    fn a_large_value_of_an_early_version_is_compressed() {
-        let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::fast());
-        encoder.write_all(b"value").unwrap();
-        let value = encoder.finish().unwrap();
-        let entry = [
-            &[0x1a, u8::try_from(value.len()).unwrap()],
-            value.as_slice(),
-            b"\x20\x01",
-        ]
-        .concat();
-        assert_eq!(Layout::Flat.value(&entry).unwrap(), b"value");
     }
 
     #[test]

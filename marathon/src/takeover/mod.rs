@@ -11,7 +11,6 @@ mod instances;
 mod layout;
 mod nodes;
 mod plan;
-mod protobuf;
 mod session;
 mod survey;
 #[cfg(test)]

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::storage::store::{MAX_SIZE, node_of_part};
+use mesoscloud_marathon_api::stored::own::node_of_part;
+
+use crate::storage::store::MAX_SIZE;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Node {

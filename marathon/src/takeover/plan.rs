@@ -7,16 +7,17 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use mesoscloud_marathon_api::record::{decode, encode};
+use mesoscloud_marathon_api::stored::original::{ELECTIONS, FENCE, STORAGE_VERSION};
+use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::takeover::{MARK_NODE, Mark, Obstacle, Outcome, Phase, Report};
 use mesoscloud_marathon_api::time::Timestamp;
 
 use super::changes;
 use super::import::{Import, ShownTask};
 use super::instances::{self, Instance};
-use super::layout::{ELECTIONS, candidates};
+use super::layout::{Stamp, candidates};
 use super::nodes::{Nodes, Operation, Write, Writer, divide};
-use crate::storage::admission::{self, FENCE, STORAGE_VERSION};
-use crate::storage::zookeeper::OWN_DIRECTORY;
+use crate::storage::admission;
 
 const IMPORT_NODE: &str = "takeover/import";
 /// How far the original's clock may be behind this one.
@@ -104,8 +105,11 @@ fn read_instances(import: &Import, nodes: &Nodes, now: Timestamp) -> Result<Vec<
 /// `now` is a time before the first of them were read.
 pub fn check(import: &Import, before: &Nodes, after: &Nodes, now: Timestamp) -> Result<Report, Stop> {
     let (layout, tree) = (import.layout, &import.tree);
-    let stamp = layout.stamp(after);
-    let has_root = match (layout.root_version(after), tree.groups.get("/")) {
+    let stamp = Stamp::of(layout, after);
+    let [root, ..] = layout.paths();
+    // There is no such node before the first change.
+    let root_version = after.data(root).and_then(|data| layout.root_version(data));
+    let has_root = match (root_version, tree.groups.get("/")) {
         (Some(stored), Some(shown)) => stored.to_string() == shown.version,
         _ => stamp.root.is_none() && tree.apps.is_empty(),
     };
@@ -170,7 +174,7 @@ pub fn commit(nodes: &Nodes, now: Timestamp) -> Result<Plan, Stop> {
     };
     let import = require_original(nodes)?.then(|| stored_import(nodes)).flatten();
     let import = import.ok_or_else(|| changed("no import is prepared"))?;
-    let is_unchanged = import.layout.stamp(nodes).is_unchanged_since(&import.stamp);
+    let is_unchanged = Stamp::of(import.layout, nodes).is_unchanged_since(&import.stamp);
     let replaced = nodes.0.get(STORAGE_VERSION).filter(|_| is_unchanged);
     let replaced =
         replaced.ok_or_else(|| changed("the original's apps have changed since they were read"))?;
@@ -276,7 +280,7 @@ pub fn revert(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Plan, Stop
 /// The report of the way back after a commit. Stops unless it is to be taken now.
 fn consequences(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Report, Stop> {
     let is_intact = |import: &Import| match nodes.data(STORAGE_VERSION) {
-        Some(FENCE) => import.layout.stamp(nodes).is_unchanged_since(&import.stamp),
+        Some(FENCE) => Stamp::of(import.layout, nodes).is_unchanged_since(&import.stamp),
         // Somebody has taken the fence away, and the original may have run since.
         version => version.is_some(),
     };

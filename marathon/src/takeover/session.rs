@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
+use mesoscloud_marathon_api::stored::original::ELECTIONS;
 use mesoscloud_marathon_api::takeover::{Outcome, Report};
 use tokio::time::{Instant, timeout, timeout_at};
 use zookeeper_client as zk;
 
-use super::layout::{ELECTIONS, is_needed};
+use super::layout::is_needed;
 use super::nodes::{Node, Nodes, Operation, Write};
 use super::plan::{Plan, Stop};
 use crate::storage::error::is_connection_loss;

@@ -11,13 +11,14 @@ use http_body_util::{BodyExt as _, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Method, Request, StatusCode};
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
+use mesoscloud_marathon_api::stored::original::Layout;
 use mesoscloud_marathon_api::takeover::{Obstacle, Original, Report, Responses, read_definition};
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::import::Import;
-use super::layout::{Layout, candidates};
+use super::layout::{Stamp, candidates};
 use super::nodes::Nodes;
 use super::plan::Stop;
 use crate::leader::http::{HttpClient, http_client};
@@ -78,7 +79,10 @@ impl<'a> Survey<'a> {
             }
         };
         drop(responses);
-        let (role, stamp) = (original.role.clone(), Layout::of(original.version).stamp(nodes));
+        let (role, stamp) = (
+            original.role.clone(),
+            Stamp::of(Layout::of(original.version), nodes),
+        );
         let mut import = Import::new(original, stamp);
         let paths = import.missing_versions().into_iter();
         let paths: Vec<String> = paths

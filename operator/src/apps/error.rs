@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
+use mesoscloud_common::marathon;
 use thiserror::Error;
-
-use super::marathon;
 
 #[derive(Debug, Error)]
 pub enum Error {

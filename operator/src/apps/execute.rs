@@ -1,46 +1,124 @@
-//! Executes the plan for the apps of one cloud, and reports the results in the status of the MarathonApps.
+//! Executes a plan for the apps of one cloud: it saves the record, and changes the Services and the apps in Marathon.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::PostParams;
-use kube::{Api, Client, ResourceExt as _};
-use mesoscloud_common::api_server::is_of_ending_namespace;
-use mesoscloud_crds::MesosCloud;
+use kube::ResourceExt as _;
+use mesoscloud_common::marathon::{Error as MarathonError, Marathon};
+use mesoscloud_crds::{MarathonApp, MesosCloud};
 
+use super::address::Addresses;
+use super::address::plan::{refused, taken};
+use super::address::service::Services;
+use super::context::Context;
 use super::error::Error;
-use super::marathon::{Error as MarathonError, Marathon};
-use super::obstacle::obstacle;
-use super::plan::{
-    Decision, Observed, Outcome, Plan, Refusal, circumstances, note_accepted, note_unchanged, sent_definition,
+use super::plan::changes::{
+    Changes, Decision, Observed, Outcome, Refusal, circumstances, note_accepted, note_unchanged,
+    sent_definition,
 };
+use super::plan::{Plan, RETRY_INTERVAL};
 use super::reason;
 use super::record::Record;
-use super::report::Reporter;
+use super::status::Address;
 
 /// Longest time in which a pass deletes apps, and in which it changes others. The rest follows in the next pass, because a pass does not
 /// see new changes, nor that apps have become ready. It begins with the first success, so that apps that always fail do not keep others
 /// from their turn.
 const LONGEST: Duration = Duration::from_secs(10);
 
-/// Executes a plan. Adds Marathon's answers to the record, and its refusals to those that are known. Returns whether there was time for all
-/// changes.
+/// What has come of a plan.
+#[derive(Default)]
+pub struct Results {
+    /// The address of each app whose Service is as planned, or cannot be.
+    pub addresses: Vec<(Arc<MarathonApp>, Option<Address>)>,
+    /// What has happened to the apps in Marathon, by the names of their MarathonApps.
+    pub outcomes: BTreeMap<String, Outcome>,
+    /// Why the record could not be saved.
+    pub unrecorded: Option<Error>,
+    /// The last failure of a request to Marathon.
+    pub failure: Option<MarathonError>,
+    /// When to continue with what is left.
+    pub requeue: Option<Duration>,
+}
+
+/// Executes a plan. Updates the observed record, and adds Marathon's refusals to those that are known.
 pub async fn execute(
+    ctx: &Context,
     cloud: &MesosCloud,
+    marathon: Option<&Marathon>,
+    plan: &Plan,
+    observed: &mut Observed,
+    refusals: &mut BTreeMap<String, Refusal>,
+) -> Results {
+    let mut results = Results::default();
+    if let Some(mut record) = plan.record.clone() {
+        results.unrecorded = ctx.records.write(&ctx.client, cloud, &record).await.err();
+        if let (None, Some(changes), Some(marathon)) = (&results.unrecorded, &plan.changes, marathon) {
+            change_apps(marathon, observed, changes, &mut record, refusals, &mut results).await;
+            results.unrecorded = ctx.records.write(&ctx.client, cloud, &record).await.err();
+        }
+        observed.record = record;
+    }
+    if let Some(addresses) = &plan.addresses {
+        change_services(&Services::new(&ctx.client, cloud), addresses, &mut results).await;
+    }
+    results
+}
+
+/// A failure with one Service affects neither the others nor the apps in Marathon.
+async fn change_services(services: &Services<'_>, plan: &Addresses, results: &mut Results) {
+    let others = plan.others.iter().map(|change| (None, Some(change), &None));
+    let apps = plan
+        .apps
+        .iter()
+        .map(|(app, change, address)| (Some(app), change.as_ref(), address));
+    let (all, begun): (Vec<_>, _) = (others.chain(apps).collect(), Instant::now());
+    for (app, change, address) in all {
+        let applied = match change {
+            None => Ok(true),
+            Some(_) if is_over(Some(begun)) => {
+                results.requeue = Some(RETRY_INTERVAL);
+                continue;
+            }
+            Some(change) => services.apply(change, app.map(AsRef::as_ref)).await,
+        };
+        match (applied, app) {
+            (Ok(true), app) => results
+                .addresses
+                .extend(app.map(|app| (app.clone(), address.clone()))),
+            (Ok(false), Some(app)) => results.addresses.push((app.clone(), Some(taken(app)))),
+            (Ok(false), None) => tracing::warn!(
+                "the Service for the apps' service ports already exists and does not belong to this cloud"
+            ),
+            // The Service has changed, which starts another pass.
+            (Err(kube::Error::Api(status)), _) if status.code == 409 => {}
+            (Err(kube::Error::Api(status)), Some(app)) if status.code < 500 => {
+                results
+                    .addresses
+                    .push((app.clone(), Some(refused(app, &status.message))));
+            }
+            (Err(error), _) => {
+                tracing::warn!(%error, "failed to change a Service of the apps");
+                results.requeue = Some(RETRY_INTERVAL);
+            }
+        }
+    }
+}
+
+/// A failure with one app does not affect the others.
+async fn change_apps(
     marathon: &Marathon,
     observed: &Observed,
-    plan: &Plan,
+    plan: &Changes,
     record: &mut Record,
     refusals: &mut BTreeMap<String, Refusal>,
-    reporter: &Reporter,
-) -> Result<bool, Error> {
-    // A failure with one app does not affect the others.
-    let (mut failure, mut is_complete) = (None::<Error>, true);
+    results: &mut Results,
+) {
     let mut first_success = None;
     for (id, forced) in &plan.deletions {
         if is_over(first_success) {
-            is_complete = false;
+            results.requeue = Some(Duration::ZERO);
             break;
         }
         tracing::info!(app = id, "MarathonApp deleted, deleting the app");
@@ -50,30 +128,27 @@ pub async fn execute(
             }
             // When the deployment ends, an event starts the next pass.
             Err(MarathonError::Busy(_)) => {}
-            Err(error) => failure = Some(error.into()),
+            Err(error) => results.failure = Some(error),
         }
     }
     let mut first_success = None;
     for app in &observed.declared {
         let id = app.app_id();
-        let running = observed.running.get(&id);
-        let (outcome, running) = match &plan.decisions[&app.name_any()] {
-            Decision::Keep(outcome) => (outcome.clone(), running),
-            // The running app belongs to the other MarathonApp.
-            Decision::Claimed(outcome) => (outcome.clone(), None),
+        let outcome = match &plan.decisions[&app.name_any()] {
+            Decision::Keep(outcome) | Decision::Claimed(outcome) => outcome.clone(),
             // Marathon no longer answers, or there is no time left, so this app was not sent.
             Decision::Apply { .. }
                 if is_over(first_success)
-                    || matches!(failure, Some(Error::Marathon(MarathonError::Unreachable(_)))) =>
+                    || matches!(results.failure, Some(MarathonError::Unreachable(_))) =>
             {
                 note_unchanged(record, observed, &id);
-                is_complete = false;
+                results.requeue = Some(Duration::ZERO);
                 continue;
             }
             Decision::Apply { forced } => {
                 let answer = marathon.put(&id, &sent_definition(app, observed), *forced).await;
                 tracing::info!(app = id, ?answer, "app sent to Marathon");
-                let outcome = match answer {
+                match answer {
                     Ok(version) => {
                         first_success.get_or_insert_with(Instant::now);
                         note_accepted(record, observed, app, version);
@@ -96,116 +171,17 @@ pub async fn execute(
                     // Marathon may have the app.
                     Err(error @ (MarathonError::Failed(_) | MarathonError::Unreachable(_))) => {
                         let message = error.to_string();
-                        failure = Some(error.into());
+                        results.failure = Some(error);
                         Outcome::Waiting(reason::NO_MARATHON, message)
                     }
-                };
-                (outcome, running)
+                }
             }
         };
-        // The failures of the former definition say nothing about one that was just sent.
-        let obstacle = obstacle(app, cloud, running.filter(|_| !matches!(outcome, Outcome::Sent)));
-        if let Err(error) = reporter.report(app, outcome, running, obstacle).await {
-            failure.get_or_insert(error.into());
-        }
+        results.outcomes.insert(app.name_any(), outcome);
     }
-    failure.map_or(Ok(is_complete), Err)
 }
 
 /// Whether a pass has had its time since the first success.
 fn is_over(first_success: Option<Instant>) -> bool {
     first_success.is_some_and(|first| first.elapsed() > LONGEST)
-}
-
-/// Whether apps without a MarathonApp may be deleted: neither the cloud nor its namespace is gone or being deleted. The objects of a deleted
-/// namespace disappear in any order, and the apps of an external estate must survive that.
-pub async fn may_delete(client: &Client, cloud: &MesosCloud) -> kube::Result<bool> {
-    let namespace = cloud.namespace().unwrap_or_default();
-    let clouds = Api::<MesosCloud>::namespaced(client.clone(), &namespace);
-    let found = clouds.get_metadata_opt(&cloud.name_any()).await?;
-    let exists =
-        found.is_some_and(|found| found.uid() == cloud.uid() && found.metadata.deletion_timestamp.is_none());
-    Ok(exists && !is_ending(client, &namespace).await?)
-}
-
-/// Whether a namespace is being deleted: then the API server refuses new objects. This one is a dry run, so nothing is created, and needs no
-/// permission to read namespaces. An operator that has lost its Lease could still delete apps in Marathon, but fails here, because it cannot
-/// write.
-async fn is_ending(client: &Client, namespace: &str) -> kube::Result<bool> {
-    let maps = Api::<ConfigMap>::namespaced(client.clone(), namespace);
-    let dry_run = PostParams {
-        dry_run: true,
-        ..PostParams::default()
-    };
-    let mut map = ConfigMap::default();
-    map.metadata.generate_name = Some("mesoscloud-".to_owned());
-    match maps.create(&dry_run, &map).await {
-        Ok(_) => Ok(false),
-        Err(kube::Error::Api(status)) if status.code < 500 => Ok(is_of_ending_namespace(&status)),
-        Err(error) => Err(error),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use axum::extract::Request;
-    use axum::http::{Method, StatusCode};
-    use axum::{Json, Router};
-    use serde_json::{Value, json};
-
-    use super::*;
-
-    #[tokio::test]
-    async fn apps_are_only_deleted_while_their_cloud_and_namespace_stay() {
-        let cloud = |uid: &str| json!({"name": "blue", "namespace": "estate", "uid": uid});
-        let mut deleted = cloud("1");
-        deleted["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
-        let refusal = |code: u16, details: Value| {
-            let reason = if code == 404 { "NotFound" } else { "Forbidden" };
-            let status = json!({
-                "kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code, "reason": reason, "details": details,
-            });
-            (StatusCode::from_u16(code).unwrap(), Json(status))
-        };
-        let missing = refusal(404, Value::Null);
-        let found = |metadata: Value| {
-            let found = json!({"apiVersion": "meta.k8s.io/v1", "kind": "PartialObjectMetadata", "metadata": metadata});
-            (StatusCode::OK, Json(found))
-        };
-        let created = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "mesoscloud-x"}});
-        let created = (StatusCode::OK, Json(created));
-        let ending = refusal(
-            403,
-            json!({"causes": [{"reason": "NamespaceTerminating", "field": "metadata.namespace"}]}),
-        );
-        let full = refusal(403, json!({}));
-        let failed = refusal(500, Value::Null);
-        for (found, map, expected) in [
-            (found(cloud("1")), &created, Some(true)),
-            (found(cloud("1")), &full, Some(true)),
-            (found(cloud("1")), &ending, Some(false)),
-            (found(cloud("2")), &created, Some(false)),
-            (found(deleted), &created, Some(false)),
-            (missing, &created, Some(false)),
-            // An operator that cannot write may have lost its Lease.
-            (found(cloud("1")), &failed, None),
-        ] {
-            let answers = (found.clone(), map.clone());
-            let api_server = Router::new().fallback(async move |request: Request| {
-                let (found, map) = answers.clone();
-                if request.method() == Method::GET {
-                    return found;
-                }
-                assert!(request.uri().to_string().contains("dryRun=All"), "{request:?}");
-                map
-            });
-            let client = Client::new(api_server, "estate");
-            let object = json!({
-                "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": cloud("1"), "spec": {},
-            });
-            let object = serde_json::from_value(object).unwrap();
-            let may = may_delete(&client, &object).await;
-            assert_eq!(may.ok(), expected, "{found:?} {map:?}");
-        }
-    }
 }

@@ -8,9 +8,9 @@ use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::component::Component;
 use mesoscloud_common::cloud::names::{MARATHON_PORT, is_member};
 use mesoscloud_common::login::Access;
+use mesoscloud_common::marathon::Marathon;
 use mesoscloud_crds::MesosCloud;
 
-use super::marathon::Marathon;
 use super::rivals::are_known;
 use crate::external::Estates;
 use crate::state::member::address;

@@ -77,8 +77,7 @@ mod tests {
             cloud.status.as_mut().unwrap().slaves.ready = slaves;
             let failure =
                 json!({"message": "no matching manifest for linux/arm64/v8", "timestamp": failed_at});
-            let running =
-                from_value(json!({"id": "/a", "version": "2026", "lastTaskFailure": failure})).unwrap();
+            let running = json!({"id": "/a", "version": "2026", "lastTaskFailure": failure}).into();
             assert_says(
                 obstacle(&app, &cloud, Some(&running))
                     .map(|it| it.problem)

@@ -4,10 +4,11 @@ use axum::http::{Method, StatusCode, Uri};
 use axum::{Json, Router};
 use mesoscloud_common::http;
 use mesoscloud_common::login::Access;
+use mesoscloud_common::marathon::{Error, Marathon};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use super::marathon::{Error, Marathon};
+use super::running::running_apps;
 
 /// Of each version the answers, by method and path, with their status. What differs from run to run was replaced.
 const RECORDED: [&str; 2] = [
@@ -18,14 +19,18 @@ const RECORDED: [&str; 2] = [
 /// A Marathon that gives the recorded answers.
 async fn play(recorded: &str) -> Marathon {
     let recorded: Value = serde_json::from_str(recorded).unwrap();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
     let router = Router::new().fallback(async move |method: Method, uri: Uri| {
         let answer = &recorded[format!("{method} {}", uri.path())];
         let status = answer[0].as_u64().and_then(|status| u16::try_from(status).ok());
         let status = status.and_then(|status| StatusCode::from_u16(status).ok());
         (status.unwrap(), Json(answer[1].clone()))
     });
+    serve(router).await
+}
+
+pub async fn serve(router: Router) -> Marathon {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
     tokio::spawn(async move { axum::serve(listener, router).await });
     Marathon::new(Access::new(address, http::client_builder().build().unwrap()))
 }
@@ -35,15 +40,15 @@ async fn apps_of_every_version_are_understood() {
     for recorded in RECORDED {
         let marathon = play(recorded).await;
         let declared = ["/t", "/big", "/x"].map(str::to_owned).into();
-        let apps = marathon.apps_and_waits(&declared).await.unwrap();
+        let apps = running_apps(&marathon, &declared).await.unwrap();
 
         let running = &apps["/t"];
         assert_eq!((running.serving(), running.is_deploying()), (1, false));
-        assert_eq!(running.tasks[0].ports[..], [31000]);
+        assert!(running.addresses(|_| false)[0].ends_with(":31000"));
         let definition =
             json!({"id": "/t", "cmd": "sleep 1000", "ports": [0], "uris": ["http://a"], "colour": "red"});
         assert_eq!(
-            running.ignored_fields(definition.as_object().unwrap()),
+            running.definition.ignored_fields(definition.as_object().unwrap()),
             ["colour"]
         );
 

@@ -10,10 +10,10 @@ use mesoscloud_common::app::compatibility::Incompatibility;
 use mesoscloud_crds::MarathonApp;
 use serde_json::{Value, json};
 
-use super::plan::{Outcome, Plan};
+use super::plan::changes::Outcome;
 use super::record::FIELD_MANAGER;
 use super::running::RunningApp;
-use super::status::{ADDRESS_READY, Address, is_as_declared, status, status_event, without_address};
+use super::status::{ADDRESS_READY, Address, status, status_event, without_address};
 use crate::runtime::events::Publisher;
 use crate::runtime::written::Written;
 use crate::status::conditions::stamp;
@@ -114,11 +114,4 @@ impl Reporter {
         self.report_all(apps, Outcome::Waiting(reason, message.to_string()))
             .await
     }
-}
-
-/// The apps that wait if a reconciliation cannot continue. The others keep running, and their status is not changed. Only a plan reveals
-/// that Marathon has lost or changed an app whose status is still `Ready`.
-pub fn waiting(apps: &[Arc<MarathonApp>], plan: Option<&Plan>) -> Vec<Arc<MarathonApp>> {
-    let waits = |app: &&Arc<MarathonApp>| !is_as_declared(app) || plan.is_some_and(|plan| plan.sends(app));
-    apps.iter().filter(waits).cloned().collect()
 }

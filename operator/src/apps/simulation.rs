@@ -1,21 +1,31 @@
 //! Simulates MarathonApps and Marathon in memory. Others change both; Marathon refuses some apps, never finishes the deployment of others,
-//! and loses answers; Marathon or the operator may die after each of the operator's writes. In the end Marathon must have all declared
-//! apps, and no other app may have been changed.
+//! and loses answers; Marathon or the operator may die after each of the operator's writes. The cloud is paused, Marathon loses its
+//! state, and Services pass to Deployments. In the end all declared apps and their Services must exist, and nothing may be left behind.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::Service;
 use kube::ResourceExt as _;
-use mesoscloud_crds::MarathonApp;
+use mesoscloud_common::app::routes::{AppRoutes, Routes};
+use mesoscloud_common::cloud::names::PAUSED_ANNOTATION;
+use mesoscloud_common::election::elected::Known;
+use mesoscloud_crds::app::ServiceTarget;
+use mesoscloud_crds::{MarathonApp, MesosCloud};
+use mesoscloud_marathon_api::outgoing::with_defaults;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use serde_json::{Value, json};
+use serde_json::{Value, from_value, json};
 
+use super::address::service::{Change, Wanted};
+use super::address::{Addresses, Targets, needed_deployments};
 use super::config::{Config, Source};
-use super::definition::with_defaults;
-use super::plan::{Decision, Observed, Plan, note_accepted, note_unchanged, plan, sent_definition};
+use super::plan::changes::{Changes, Decision, Observed, note_accepted, note_unchanged, sent_definition};
+use super::plan::{self, Contact, Question, plan};
 use super::record::Record;
+use crate::state::fixtures::{cloud, live};
 
 /// MarathonApps, each with the id of its app. Two of them have the same app.
 const DECLARED: [(&str, &str); 3] = [("first", "/a"), ("second", "/a"), ("third", "/b")];
@@ -36,6 +46,19 @@ enum Event {
     Change { id: usize, cmd: usize },
     /// A user deletes an app in Marathon itself.
     Delete { id: usize },
+    /// A user adds, changes or removes `spec.service`.
+    Expose {
+        app: usize,
+        target: Option<ServiceTarget>,
+    },
+    /// A user pauses or resumes the cloud.
+    Pause(bool),
+    /// The proxy and the Deployments become available or unavailable.
+    Available { proxy: bool, pods: bool },
+    /// Marathon starts empty, as another framework. The tasks of the former one keep running.
+    LoseState,
+    /// The lost state is restored.
+    Restore,
     /// Marathon finishes its deployments.
     Deployed,
     /// The operator runs a pass. After this number of writes the given program dies, and the last answer may be lost.
@@ -50,14 +73,25 @@ enum Program {
 }
 
 fn event() -> impl Strategy<Value = Event> {
+    let targets = select(
+        &[
+            None,
+            Some(ServiceTarget::Marathon),
+            Some(ServiceTarget::Deployment),
+        ][..],
+    );
     prop_oneof![
-        (0..DECLARED.len(), 0..COMMANDS.len()).prop_map(|(app, cmd)| Event::Declare { app, cmd }),
-        (0..DECLARED.len()).prop_map(|app| Event::Withdraw { app }),
-        proptest::option::of(0..2_usize).prop_map(|value| Event::Configure { value }),
-        (0..IDS.len(), 0..2_usize).prop_map(|(id, cmd)| Event::Change { id, cmd }),
-        (0..IDS.len()).prop_map(|id| Event::Delete { id }),
-        Just(Event::Deployed),
-        (0..9_usize, select(&[Program::Operator, Program::Marathon][..]))
+        3 => (0..DECLARED.len(), 0..COMMANDS.len()).prop_map(|(app, cmd)| Event::Declare { app, cmd }),
+        2 => (0..DECLARED.len()).prop_map(|app| Event::Withdraw { app }),
+        2 => proptest::option::of(0..2_usize).prop_map(|value| Event::Configure { value }),
+        2 => (0..IDS.len(), 0..2_usize).prop_map(|(id, cmd)| Event::Change { id, cmd }),
+        2 => (0..IDS.len()).prop_map(|id| Event::Delete { id }),
+        2 => (0..DECLARED.len(), targets).prop_map(|(app, target)| Event::Expose { app, target }),
+        1 => proptest::bool::weighted(0.3).prop_map(Event::Pause),
+        1 => any::<(bool, bool)>().prop_map(|(proxy, pods)| Event::Available { proxy, pods }),
+        1 => select(&[Event::LoseState, Event::Restore, Event::Restore][..]),
+        2 => Just(Event::Deployed),
+        4 => (0..9_usize, select(&[Program::Operator, Program::Marathon][..]))
             .prop_map(|(writes, dies)| Event::Pass { writes, dies }),
     ]
 }
@@ -78,6 +112,12 @@ struct World {
     marathon: BTreeMap<String, Running>,
     /// Apps that the operator has created or knowingly taken over, and not deleted.
     ours: BTreeSet<String>,
+    /// The apps of the accepted framework, while Marathon is another one.
+    lost: Option<BTreeMap<String, Running>>,
+    services: BTreeMap<String, Arc<Service>>,
+    is_paused: bool,
+    is_proxy_down: bool,
+    has_pods: bool,
     time: u32,
 }
 
@@ -98,6 +138,16 @@ impl World {
                     variables: [("VALUE".to_owned(), value.to_string())].into(),
                 });
             }
+            Event::Expose { app, target } => {
+                if let Some(app) = self.declared.get_mut(DECLARED[app].0) {
+                    app.spec.service = target.map(|target| from_value(json!({"target": target})).unwrap());
+                }
+            }
+            Event::Pause(is_paused) => self.is_paused = is_paused,
+            Event::Available { proxy, pods } => (self.is_proxy_down, self.has_pods) = (!proxy, pods),
+            Event::Change { .. } | Event::Delete { .. } | Event::LoseState if self.lost.is_some() => {}
+            Event::LoseState => self.lost = Some(std::mem::take(&mut self.marathon)),
+            Event::Restore => self.marathon.extend(self.lost.take().into_iter().flatten()),
             Event::Change { id, cmd } => {
                 drop(self.put(IDS[id], &json!({"cmd": COMMANDS[cmd]}), true));
             }
@@ -126,7 +176,7 @@ impl World {
             "spec": {"cloudRef": {"name": "blue"}, "app": {"id": id}, "configFrom": sources},
         });
         let app = self.declared.entry(name.to_owned());
-        let app = app.or_insert_with(|| serde_json::from_value(new).unwrap());
+        let app = app.or_insert_with(|| from_value(new).unwrap());
         app.spec.app.insert("cmd".to_owned(), json!(cmd));
         *app.metadata.generation.as_mut().unwrap() += 1;
     }
@@ -154,24 +204,110 @@ impl World {
     }
 
     fn pass(&mut self, writes: usize, dies: Program) {
-        let running = self.marathon.iter().map(|(id, running)| {
-            let deployments = vec![json!({"id": id}); usize::from(running.is_deploying)];
-            let shown =
-                json!({"id": id, "version": running.version, "deployments": deployments, "env": running.env});
-            (id.clone(), serde_json::from_value(shown).unwrap())
-        });
-        let source = Source::Secret("secret".to_owned());
-        let observed = Observed {
-            declared: self.declared.values().cloned().map(Arc::new).collect(),
-            config: [(source.clone(), source.content(Ok(self.secret.clone())))].into(),
-            record: self.record.clone(),
-            running: running.collect(),
-            ..Observed::default()
-        };
-        self.execute(&observed, plan(&observed), writes, dies);
+        let mut cloud = cloud(json!({"proxies": {"apps": {}}}));
+        cloud.status = from_value(json!({"frameworkId": "accepted"})).unwrap();
+        cloud
+            .annotations_mut()
+            .insert(PAUSED_ANNOTATION.to_owned(), self.is_paused.to_string());
+        let (source, mut known) = (Source::Secret("secret".to_owned()), plan::World::default());
+        known.apps.declared = self.declared.values().cloned().map(Arc::new).collect();
+        known.apps.config = [(source.clone(), source.content(Ok(self.secret.clone())))].into();
+        known.apps.record = self.record.clone();
+        known.services = self.services.values().cloned().collect();
+        let before = self.is_paused.then(|| self.clone());
+        loop {
+            let plan = plan(&cloud, &known);
+            if let Some(addresses) = plan.addresses {
+                self.change_services(&cloud, addresses, writes);
+            }
+            if let Some(changes) = plan.changes {
+                self.execute(&known.apps, changes, writes, dies);
+            }
+            let Some(question) = plan.question else { break };
+            self.answer(question, &mut known);
+        }
+        assert!(before.is_none_or(|it| it == *self), "a paused cloud was changed");
+        assert!(
+            self.lost.is_none() || self.marathon.is_empty(),
+            "an app may run twice"
+        );
     }
 
-    fn execute(&mut self, observed: &Observed, plan: Plan, writes: usize, dies: Program) {
+    fn answer(&self, question: Question, known: &mut plan::World) {
+        let framework = if self.lost.is_some() { "new" } else { "accepted" };
+        match question {
+            Question::Targets => known.targets = Some(self.targets(known)),
+            Question::Leader => known.marathon = Contact::Leads,
+            Question::Apps => {
+                for (id, app) in &self.marathon {
+                    let deployments = vec![json!({"id": id}); usize::from(app.is_deploying)];
+                    let shown =
+                        json!({"id": id, "version": app.version, "deployments": deployments, "env": app.env});
+                    known.apps.running.insert(id.clone(), shown.into());
+                }
+                known.marathon = Contact::Responded;
+            }
+            Question::Framework => known.framework = Known::Known(Some(framework.to_owned())),
+            Question::MayDelete => known.may_delete = Known::Known(true),
+        }
+    }
+
+    fn targets(&self, known: &plan::World) -> Targets {
+        let routes = |id: &str| AppRoutes {
+            ports: [(0, service_port(id))].into(),
+            tasks: 1,
+            ..AppRoutes::default()
+        };
+        let apps = self.marathon.keys().map(|id| (id.clone(), routes(id))).collect();
+        let pod = json!({"spec": {"containers": [{"name": "a", "ports": [{"containerPort": 10000}]}]}});
+        let deployment: Deployment = from_value(json!({
+            "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": pod}, "status": {"availableReplicas": i32::from(self.has_pods)},
+        })).unwrap();
+        let names = needed_deployments(&known.apps, &known.services).into_iter();
+        Targets {
+            routes: (!self.is_proxy_down).then_some(Routes { apps }),
+            deployments: names
+                .map(|name| (name, Some(deployment.clone().into())))
+                .collect(),
+            may_routes_lag: false,
+        }
+    }
+
+    fn change_services(&mut self, cloud: &MesosCloud, plan: Addresses, writes: usize) {
+        let others = plan.others.into_iter().map(|change| (None, change));
+        let apps = plan
+            .apps
+            .into_iter()
+            .filter_map(|(app, change, _)| Some((Some(app), change?)));
+        for (app, change) in others.chain(apps).take(writes) {
+            let is_update = matches!(change, Change::Update(..));
+            match change {
+                Change::Create(wanted) | Change::Update(_, wanted) => {
+                    let is_known_to_serve = match wanted.target {
+                        ServiceTarget::Deployment => self.has_pods,
+                        ServiceTarget::Marathon => !self.is_proxy_down || !is_update,
+                    };
+                    assert!(is_known_to_serve, "{wanted:?}");
+                    let service: Arc<Service> = live(wanted.manifest(cloud, app.as_deref()));
+                    assert_eq!(
+                        self.services.insert(service.name_any(), service).is_some(),
+                        is_update
+                    );
+                }
+                Change::Delete(service) => {
+                    assert_eq!(
+                        Wanted::of(&service).target,
+                        ServiceTarget::Marathon,
+                        "a Deployment loses its Service"
+                    );
+                    self.services.remove(&service.name_any());
+                }
+                Change::Release(_) => unreachable!("nobody else has changed a selector"),
+            }
+        }
+    }
+
+    fn execute(&mut self, observed: &Observed, plan: Changes, writes: usize, dies: Program) {
         let mut left = 0..writes;
         if left.next().is_none() {
             return;
@@ -224,16 +360,22 @@ impl World {
     }
 }
 
+fn service_port(id: &str) -> u16 {
+    20000 + u16::from(id.as_bytes()[1])
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn marathon_has_what_is_declared_in_the_end(events in vec(event(), 0..40)) {
+    fn marathon_has_what_is_declared_in_the_end(events in vec(event(), 0..60)) {
         let mut world = World::default();
         for event in &events {
             world.happen(event);
         }
-        world.happen(&Event::Configure { value: Some(7) });
+        for event in [Event::Configure { value: Some(7) }, Event::Restore, Event::Pause(false), Event::Available { proxy: true, pods: true }] {
+            world.happen(&event);
+        }
         for _ in 0..4 {
             world.happen(&Event::Deployed);
             world.pass(usize::MAX, Program::Operator);
@@ -253,6 +395,15 @@ proptest! {
                 prop_assert_eq!(&world.marathon[id].cmd, cmd);
                 prop_assert_eq!(&world.marathon[id].env, &if id == "/b" { json!({"VALUE": "7"}) } else { json!({}) });
             }
+            if let Some(asked) = app.spec.service.filter(|_| world.marathon.contains_key(id)) {
+                let service = Wanted::of(&world.services[&app.name_any()]);
+                let port = if asked.target == ServiceTarget::Marathon { service_port(id) } else { 10000 };
+                prop_assert_eq!((service.target, json!(service.ports[0].target_port)), (asked.target, json!(port)));
+            }
+        }
+        for (name, service) in &world.services {
+            let is_wanted = name == "blue-apps" || world.declared.get(name).is_some_and(|app| app.spec.service.is_some());
+            prop_assert!(is_wanted || Wanted::of(service).target == ServiceTarget::Deployment, "{} is left behind", name);
         }
         prop_assert!(world.ours.is_subset(&ids), "apps are left behind: {:?}", world.ours);
     }

@@ -21,7 +21,11 @@ use mesoscloud_common::cloud::version::Version;
 use mesoscloud_common::cloud::votes::{REPLICA_PATH, VOTES_PATH, VOTING, Votes};
 use mesoscloud_common::election::elected::Known;
 use mesoscloud_common::http::get;
-use mesoscloud_crds::app::TaskFailure;
+use mesoscloud_marathon_api::beginning::Beginning;
+use mesoscloud_marathon_api::responses::app::AppState;
+use mesoscloud_marathon_api::responses::envelopes::One;
+use mesoscloud_marathon_api::responses::info::Info;
+use mesoscloud_marathon_api::responses::queue::Queue;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
@@ -29,11 +33,9 @@ use tokio::time::timeout;
 use super::context::Pass;
 use super::framework;
 use crate::plan::versions::Versions;
-use crate::runtime::beginning::Beginning;
 use crate::runtime::pages::list;
 use crate::runtime::store::Object;
 use crate::runtime::written::Written;
-use crate::state::marathon_queue::Queue;
 use crate::state::world::{Question, WaitingApp, World};
 use crate::status::missing_pods::last_refusal;
 
@@ -226,27 +228,15 @@ async fn votes(guards: &[SocketAddr]) -> usize {
     enough.map(|votes| votes.voting).max().unwrap_or_default()
 }
 
-/// Marathon's answer to a request for one app.
-#[derive(Deserialize)]
-struct Details {
-    app: Failed,
-}
-
-#[derive(Deserialize)]
-struct Failed {
-    #[serde(rename = "lastTaskFailure")]
-    last_task_failure: Option<TaskFailure>,
-}
-
 /// Apps that wait at a Marathon. Those whose start is delayed come first, because they have failed; the others may only wait for resources.
 async fn waiting_apps(marathon: SocketAddr) -> Option<Vec<WaitingApp>> {
-    let Queue { queue } = get_json(marathon, "/v2/queue").await?;
+    let Queue { queue } = get_json(marathon, Queue::PATH).await?;
     let mut queue: Vec<_> = queue.into_iter().collect();
     queue.sort_by_key(|waiting| !waiting.is_delayed());
     let mut apps = Vec::new();
     for waiting in queue.into_iter().take(ASKED_APPS) {
         let (is_delayed, app) = (waiting.is_delayed(), waiting.app);
-        let details = get_json::<Details>(marathon, &format!("/v2/apps{}", app.id)).await;
+        let details = get_json::<One<AppState<0>>>(marathon, &format!("/v2/apps{}", app.id)).await;
         let Some(details) = details else { continue };
         let failure = details.app.last_task_failure.unwrap_or_default();
         apps.push(WaitingApp {
@@ -288,7 +278,7 @@ fn user_of(state: State, host: &str) -> Option<String> {
     Some(ours.user)
 }
 
-/// The version of a program, in its own answer or in a master's list of slaves.
+/// The version of a slave, in a master's list of slaves.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Program {
@@ -311,7 +301,7 @@ impl Slaves {
 
 async fn running_versions(master: Option<SocketAddr>, marathon: Option<SocketAddr>) -> Versions {
     let slaves = async { get_json::<Slaves>(master?, "/slaves").await };
-    let marathon = async { get_json::<Program>(marathon?, "/v2/info").await };
+    let marathon = async { get_json::<Info>(marathon?, Info::PATH).await };
     let (slaves, marathon) = join(slaves, marathon).await;
     let slaves = slaves.and_then(|slaves| slaves.oldest());
     let marathon = marathon.and_then(|marathon| Version::parse(&marathon.version));

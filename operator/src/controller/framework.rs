@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use mesoscloud_common::election::elected::Known;
 use mesoscloud_common::http::{self, client_builder};
 use mesoscloud_common::login::Access;
+use mesoscloud_marathon_api::beginning::Beginning;
+use mesoscloud_marathon_api::responses::info::Info;
 use reqwest::{Body, StatusCode};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-use crate::runtime::beginning::Beginning;
-use crate::state::marathon_info::Info;
 use crate::state::world::Framework;
 
 /// A master's `/state`, or its `/state-summary`.
@@ -61,8 +61,8 @@ pub async fn ask(
     former: Option<String>,
 ) -> Option<Framework> {
     let info: Info = match access {
-        Some(access) => get(&access, "/v2/info").await.ok()?,
-        None => serde_json::from_slice(&http::get(marathon, "/v2/info").await.ok()?).ok()?,
+        Some(access) => get(&access, Info::PATH).await.ok()?,
+        None => serde_json::from_slice(&http::get(marathon, Info::PATH).await.ok()?).ok()?,
     };
     let id = info.framework();
     let former_has_tasks = match (master, former) {

@@ -1,6 +1,5 @@
 //! What all parts of the operator share: metrics, events, health endpoints, and the cache of a watch.
 
-pub mod beginning;
 pub mod compression;
 pub mod definitions;
 pub mod events;

@@ -8,8 +8,6 @@ pub(crate) mod disk;
 pub(crate) mod fixtures;
 pub(crate) mod host_ports;
 pub(crate) mod leaders;
-pub(crate) mod marathon_info;
-pub(crate) mod marathon_queue;
 pub mod member;
 pub mod size;
 pub(crate) mod takeover;

@@ -9,6 +9,7 @@ use std::sync::Mutex;
 
 use mesoscloud_common::cloud::votes::VOTING;
 use mesoscloud_common::lock;
+use mesoscloud_marathon_api::stored::protobuf::Message;
 use tokio::sync::oneshot;
 
 /// Path to which the answer is sent.
@@ -62,39 +63,16 @@ pub fn sender(header: &str) -> Option<SocketAddr> {
 }
 
 /// Parses a `RecoverResponse`: field 1 is the status, fields 2 and 3 are the begin and end of the log, all as varints.
-pub fn response(mut body: &[u8]) -> Option<ReplicaStatus> {
-    let (mut status, mut begin, mut end) = (None, 0, 0);
-    while !body.is_empty() {
-        let tag = varint(&mut body)?;
-        let value = varint(&mut body)?;
-        match tag {
-            0x08 => status = Some(value),
-            0x10 => begin = value,
-            0x18 => end = value,
-            // No other field is a varint.
-            _ => return None,
-        }
-    }
-    match status? {
+pub fn response(body: &[u8]) -> Option<ReplicaStatus> {
+    let response = Message::parse(body)?;
+    let [begin, end] = [2, 3].map(|field| response.number(field).unwrap_or(0));
+    match response.number(1)? {
         1 => Some(ReplicaStatus::Voting { begin, end }),
         2 => Some(ReplicaStatus::Recovering),
         3 => Some(ReplicaStatus::Starting),
         4 => Some(ReplicaStatus::Empty),
         _ => None,
     }
-}
-
-fn varint(bytes: &mut &[u8]) -> Option<u64> {
-    let mut value = 0;
-    for shift in (0..64).step_by(7) {
-        let (byte, rest) = bytes.split_first()?;
-        *bytes = rest;
-        value |= u64::from(byte & 0x7f) << shift;
-        if byte & 0x80 == 0 {
-            return Some(value);
-        }
-    }
-    None
 }
 
 /// Matches answers, each of which arrives on a separate connection, with pending requests. Other answers are

@@ -196,10 +196,12 @@ type Running = (String, i64, i64);
 /// Those without a MarathonApp.
 async fn undeclared(cloud: &Cloud, apps: &[App]) -> Result<Vec<Running>> {
     let apps = apps.iter().filter(|app| app.declared.is_none());
-    let apps = apps.map(|app| (app.id().to_owned(), app.serving(), app.instances()));
-    let pods = pods_of(cloud).await?.into_iter();
-    let pods = pods.map(|pod| (pod.id, pod.serving, pod.instances));
-    Ok(apps.chain(pods).collect())
+    let (pods, running) = (pods_of(cloud).await?, |id: &str, (serving, all)| {
+        (id.to_owned(), serving, all)
+    });
+    let apps = apps.map(|app| Ok(running(app.id(), app.counts()?)));
+    apps.chain(pods.iter().map(|pod| Ok(running(&pod.id, pod.counts()))))
+        .collect()
 }
 
 /// Those that do not run.

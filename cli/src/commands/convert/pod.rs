@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use mesoscloud_common::app::ports::PortFields;
+use mesoscloud_common::app::ports::Port;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::constraint::Constraint;
 use mesoscloud_marathon_api::definition::{
     self as model, CheckProtocol, CommandValue, ContainerKind, Docker, HealthCheck, PortMapping,
     PortProtocol, Scheme, Volume, VolumeMode,
 };
+use mesoscloud_marathon_api::ports::PortFields;
 use serde::de::Error as _;
 use serde_json::{Error, Value};
 
@@ -25,7 +26,7 @@ pub fn read(mut definition: Value) -> serde_json::Result<Workload> {
     let pod: Pod = serde_json::from_value(definition)?;
     let app = common_settings(&pod)?;
     let fields = PortFields::of(app.to_json());
-    let ports = fields.ports();
+    let ports = Port::all(&fields);
     let numbers = ports.iter().map(|port| port.container);
     let variables: BTreeMap<_, _> = pod.endpoints().zip(numbers).flat_map(variables).collect();
     let mut next = 0;

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use k8s_openapi::api::core::v1::EnvFromSource;
-use mesoscloud_common::app::ports::{Declared, PortFields};
 use mesoscloud_common::app::service::NO_APPS_PROXY;
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_crds::app::ServiceTarget;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::{Network, NetworkMode, Volume};
+use mesoscloud_marathon_api::ports::{Declared, PortFields};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
@@ -116,7 +116,7 @@ impl Workload {
             }
         }
         let fields = PortFields::of(&definition);
-        let ports = fields.ports();
+        let ports = Port::all(&fields);
         let volumes = app.volumes().iter().zip(original.volumes).enumerate();
         let mounts = volumes.map(|(index, (volume, original))| Mount {
             name: format!("volume{index}"),
@@ -152,7 +152,7 @@ impl Workload {
         if conditions.any(|condition| condition.reason == NO_APPS_PROXY) {
             return;
         }
-        self.ports = PortFields::of(&declared.spec.app).ports();
+        self.ports = Port::all(&PortFields::of(&declared.spec.app));
         self.has_service = service.target == ServiceTarget::Marathon && !self.ports.is_empty();
         for container in &mut self.containers {
             container.ports = 0..self.ports.len();

@@ -1,8 +1,9 @@
 //! The objects that `export` prints.
 
-use mesoscloud_common::app::ports::PortFields;
+use mesoscloud_common::app::ports::Port;
 use mesoscloud_common::cloud::names::MANAGER;
 use mesoscloud_crds::app::{AppService, DeletionPolicy, Drift};
+use mesoscloud_marathon_api::ports::PortFields;
 use serde_json::{Value, json};
 
 use crate::install::manifests::NAMESPACE;
@@ -27,7 +28,7 @@ pub fn access(secret: &Secret) -> [Value; 2] {
 
 /// The MarathonApp of an app. If one exists, its other settings are kept.
 pub fn manifest(app: &App, definition: Value, secret: Option<&Secret>, name: &str, cloud: &str) -> Value {
-    let ports = PortFields::of(&definition).ports();
+    let ports = Port::all(&PortFields::of(&definition));
     let has_tcp_port = ports.iter().any(|port| port.protocols.contains(&"TCP"));
     let mut spec = json!({"cloudRef": {"name": cloud}, "app": definition});
     let declared = app.declared.as_ref().map(|declared| &declared.spec);

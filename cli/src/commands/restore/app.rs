@@ -3,28 +3,22 @@
 use std::env::temp_dir;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
-use mesoscloud_marathon_api::record;
+use mesoscloud_marathon_api::responses::envelopes::Deployment;
+use mesoscloud_marathon_api::stored::inventory::{Inventory, Writer};
+use mesoscloud_marathon_api::stored::own;
 use reqwest::Method;
-use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::copy::Copier;
 use super::plan::{self, Consent, Lines, Outlook};
 use crate::backup::archive::Archive;
-use crate::backup::inventory::{Inventory, Writer};
+use crate::backup::inventory::inventory;
 use crate::backup::save;
 use crate::backup::session::Route;
 use crate::backup::snapshot::Snapshot;
 use crate::backup::{marathon, objects};
 use crate::cluster::cloud::{Cloud, request_json};
-use crate::output::json::items;
 use crate::output::text::{escaped, escaped_lines};
-
-/// The record of an app. Its fields stay as they are, also those of a later release.
-#[derive(Deserialize)]
-struct Stored {
-    app: Map<String, Value>,
-}
 
 pub async fn restore(
     cloud: &Cloud,
@@ -37,11 +31,11 @@ pub async fn restore(
     if let Some(obstacle) = save::wrong_state(&cloud.object) {
         bail!("cannot restore a single app, because {obstacle}");
     }
-    let archived = Inventory::read(archive.nodes()?, marathon::path(&archive.cloud()?))?;
+    let archived = inventory(archive.nodes()?, marathon::path(&archive.cloud()?))?;
     let wanted = definition(&archived, id)?.with_context(|| format!("the archive has no app {id}"))?;
     let path = marathon::path(&cloud.object);
     let nodes = Snapshot::read(Route::Forwarded(cloud), path, &temp_dir()).await?;
-    let now = Inventory::read(nodes.nodes(), path)?;
+    let now = inventory(nodes.nodes(), path)?;
     let exists = now.apps.contains_key(id);
     let differs = definition(&now, id).ok().flatten().as_ref() != Some(&wanted);
     let created = objects::of_app(objects::missing(&cloud.client, &cloud.object, archive).await?, id);
@@ -101,13 +95,10 @@ pub async fn restore(
 /// Whether a deployment of the app has to be cancelled, such as that of a bad release. One that changes other apps too is left alone.
 async fn cancels_deployment(cloud: &Cloud, id: &str) -> Result<bool> {
     let deployments = cloud.request_marathon(Method::GET, "/v2/deployments").await?;
-    let affected =
-        items(&deployments).map(|deployment| items(&deployment["affectedApps"]).collect::<Vec<_>>());
-    let own: Vec<_> = affected
-        .filter(|apps| apps.iter().any(|app| *app == id))
-        .collect();
+    let mut own: Vec<Deployment> = serde_json::from_value(deployments)?;
+    own.retain(|it| it.affected_apps.iter().any(|app| app == id));
     ensure!(
-        own.iter().all(|apps| apps.len() == 1),
+        own.iter().all(|it| it.affected_apps.len() == 1),
         "Marathon is deploying {id} together with other apps: wait for that deployment, or cancel it in Marathon"
     );
     Ok(!own.is_empty())
@@ -123,9 +114,6 @@ fn definition(inventory: &Inventory, id: &str) -> Result<Option<Map<String, Valu
         "only the original Marathon can read the apps in this archive: restore the archive into another cloud, and use `kubectl mesos \
          export` there"
     );
-    let Stored { mut app } =
-        record::decode(stored).map_err(|why| anyhow!("{id} cannot be read, because {why}"))?;
-    // With a version, a request would mean a rollback.
-    app.retain(|field, _| !["version", "versionInfo"].contains(&field.as_str()));
+    let app = own::definition(stored).map_err(|why| anyhow!("{id} cannot be read, because {why}"))?;
     Ok(Some(app))
 }

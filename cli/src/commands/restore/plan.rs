@@ -8,10 +8,11 @@ use kube::ResourceExt as _;
 use kube::api::{DynamicObject, ListParams};
 use mesoscloud_crds::app::Drift;
 use mesoscloud_crds::{MarathonApp, MesosCloud};
+use mesoscloud_marathon_api::stored::inventory::{Inventory, Writer};
 
 use crate::backup::archive::{Archive, Manifest};
 use crate::backup::changes::{Changes, Part};
-use crate::backup::inventory::{Inventory, Writer, is_bookkeeping};
+use crate::backup::inventory::{inventory, is_bookkeeping};
 use crate::backup::objects;
 use crate::backup::snapshot::{Node, Snapshot, is_within};
 use crate::cluster::cloud::Cloud;
@@ -88,8 +89,8 @@ impl Plan {
                 .map_or(true, |node| is_within(&node.path, &part.path))
         };
         Ok(Self {
-            now: Inventory::read(now.nodes(), &part.marathon)?,
-            archived: Inventory::read(archive.nodes()?.filter(is_in_part), &part.marathon)?,
+            now: inventory(now.nodes(), &part.marathon)?,
+            archived: inventory(archive.nodes()?.filter(is_in_part), &part.marathon)?,
             lost: [of_marathon, of_others],
             is_all_of_marathon: is_within(&part.marathon, &part.path),
             changes,

@@ -9,7 +9,7 @@ use super::copy::Copier;
 use super::plan::{Consent, Plan};
 use crate::backup::archive::Archive;
 use crate::backup::changes::Part;
-use crate::backup::inventory::Inventory;
+use crate::backup::inventory::{checksum_of_apps, inventory};
 use crate::backup::mark::{Mark, Named, Step};
 use crate::backup::session::{Route, Session, is_transient};
 use crate::backup::snapshot::Snapshot;
@@ -139,7 +139,7 @@ impl<'a> Steps<'a> {
         ensure!(
             consent.replace
                 || self.mark.step != Step::Starting
-                || self.mark.apps == plan.now.checksum_of_apps(),
+                || self.mark.apps == checksum_of_apps(&plan.now),
             "Marathon has run since the restore, and its apps have been changed: add --replace to save them and then replace them"
         );
         plan.require(Consent {
@@ -193,7 +193,7 @@ impl<'a> Steps<'a> {
             if let Err(refusal) = self.require(&plan, consent) {
                 return Ok(Outcome::Refused(refusal));
             }
-            self.mark.apps = plan.archived.checksum_of_apps();
+            self.mark.apps = checksum_of_apps(&plan.archived);
             if plan.changes.is_empty() {
                 return Ok(Outcome::Done);
             }
@@ -257,7 +257,7 @@ impl<'a> Steps<'a> {
     }
 
     async fn end_former_frameworks(&self, leading: Option<String>) -> Result<()> {
-        let restored = Inventory::read(self.source.archive.nodes()?, &self.part.marathon)?.framework;
+        let restored = inventory(self.source.archive.nodes()?, &self.part.marathon)?.framework;
         let former = self.mark.former_frameworks.iter();
         for former in former.filter(|former| ![&restored, &leading].contains(&&Some((*former).clone()))) {
             // An archive without a framework says nothing about the tasks that run.

@@ -14,7 +14,7 @@ use mesoscloud_crds::MesosCloud;
 use super::plan::{self, Lines};
 use crate::backup::archive::Archive;
 use crate::backup::changes::Part;
-use crate::backup::inventory::Inventory;
+use crate::backup::inventory::inventory;
 use crate::backup::snapshot::is_within;
 use crate::backup::{marathon, objects};
 use crate::cluster::cloud::{Cloud, Selection};
@@ -109,7 +109,7 @@ async fn missing_namespace(client: &Client, cloud: &MesosCloud) -> Option<Namesp
 impl Missing {
     /// What is created.
     pub fn describe(&self, archive: &Archive) -> Result<String> {
-        let archived = Inventory::read(archive.nodes()?, marathon::path(&archive.cloud()?))?;
+        let archived = inventory(archive.nodes()?, marathon::path(&archive.cloud()?))?;
         let namespace = self
             .namespace
             .iter()

@@ -11,6 +11,7 @@ use std::env;
 
 use anyhow::{Context as _, Error, Result, anyhow};
 use clap::Args;
+use mesoscloud_marathon_api::responses::envelopes::APPS;
 use reqwest::redirect::Policy;
 use reqwest::{Client, Url};
 use serde_json::Value;
@@ -21,7 +22,6 @@ pub use self::file::{files_below, list, list_others};
 use self::group::complete;
 use self::header::Header;
 pub use self::manifest::Manifests;
-use super::apps::APPS;
 use super::apps::{App, apps_of, pods_of, read};
 use super::schema;
 use crate::cluster::cloud::{Cloud, Selection, request_json, request_json_if_there};
@@ -91,7 +91,7 @@ impl Source {
         } else {
             let cloud = Cloud::find(&selection.client().await?, selection).await?;
             let mut apps = apps_of(&cloud).await?;
-            let pods = pods_of(&cloud).await?.into_iter().map(|pod| pod.definition);
+            let pods = pods_of(&cloud).await?.into_iter().map(|pod| pod.spec);
             apps.extend(pods.filter(Value::is_object).map(App::from));
             apps
         };

@@ -1,6 +1,7 @@
 //! The events that report changes of tasks and their instances.
 
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::id::instance_of;
 use serde::Serialize;
 use serde_json::json;
 
@@ -69,7 +70,7 @@ impl Effects {
     /// Publishes that an app has a new instance, which waits for an offer.
     pub(in crate::engine) fn announce_scheduled(&mut self, app: &App, task_id: &str) {
         let event = json!({
-            "instanceId": Task::instance_of(task_id), "condition": Condition::Scheduled, "runSpecId": app.id,
+            "instanceId": instance_of(task_id), "condition": Condition::Scheduled, "runSpecId": app.id,
             "agentId": null, "host": null, "runSpecVersion": app.version,
         });
         self.publish("instance_changed_event", event);

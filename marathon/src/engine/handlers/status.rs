@@ -1,13 +1,14 @@
 //! What Mesos reports of tasks.
 
 use mesoscloud_marathon_api::definition::Absence;
+use mesoscloud_marathon_api::task::IpAddress;
 
 use super::announce::Condition;
 use crate::engine::effects::Key;
 use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::state::State;
 use crate::engine::tasks::health::Health;
-use crate::engine::tasks::task::{IpAddress, Task, TaskFailure};
+use crate::engine::tasks::task::{Task, TaskFailure};
 use crate::mesos::{Call, Source, TaskRef, TaskState, TaskStatus};
 
 /// How much is kept of a status' message. It is stored as the app's last failure.

@@ -19,9 +19,6 @@ use crate::engine::tasks::task::{Task, TaskFailure};
 /// A record, or its removal.
 pub type Change = (String, Option<Vec<u8>>);
 
-/// The directories in which records are.
-pub const DIRECTORIES: [&str; 6] = ["apps", "groups", "tasks", "deployments", "steps", "history"];
-
 #[derive(Serialize, Deserialize)]
 struct AppRecord {
     app: Shared<App>,
@@ -45,37 +42,6 @@ struct TasksRecord<T> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     reservations: Vec<Reservation>,
     failure: Option<TaskFailure>,
-}
-
-impl Key {
-    /// The record's name. Ids contain no `_`.
-    fn name(&self) -> String {
-        let name = |directory: &str, id: &str| format!("{directory}/{}", id.replace('/', "_"));
-        match self {
-            Self::Framework => "framework".to_owned(),
-            Self::App(id) => name("apps", id),
-            Self::Group(id) => name("groups", id),
-            Self::Tasks(id) => name("tasks", id),
-            Self::Deployment(version) => name("deployments", version),
-            Self::Step(version) => name("steps", version),
-            Self::History(version) => name("history", version),
-        }
-    }
-
-    pub(in crate::engine) fn from_name(name: &str) -> Option<Self> {
-        let (directory, id) = name.split_once('/').unwrap_or((name, ""));
-        let id = id.replace('_', "/");
-        match directory {
-            "framework" => Some(Self::Framework),
-            "apps" => Some(Self::App(id)),
-            "groups" => Some(Self::Group(id)),
-            "tasks" => Some(Self::Tasks(id)),
-            "deployments" => Some(Self::Deployment(id)),
-            "steps" => Some(Self::Step(id)),
-            "history" => Some(Self::History(id)),
-            _ => None,
-        }
-    }
 }
 
 impl State {

@@ -7,10 +7,11 @@
 //! | a group | it has no dependencies | it gets some, or is deleted |
 //! | the framework's id | this Marathon has none | it registers |
 
+use mesoscloud_marathon_api::id::app_of;
+
 use crate::engine::apps::tree::ROOT;
 use crate::engine::effects::Key;
 use crate::engine::state::State;
-use crate::engine::tasks::task::Task;
 
 impl State {
     /// Notes that a record cannot be read, and why. Returns what follows, for the log.
@@ -88,7 +89,7 @@ impl State {
 
     /// Whether a task that is not known belongs to an app that is set aside.
     pub(in crate::engine) fn is_task_set_aside(&self, task: &str) -> bool {
-        Task::app_of(task).is_some_and(|app| self.set_aside_because(&app).is_some())
+        app_of(task).is_some_and(|app| self.set_aside_because(&app).is_some())
     }
 
     /// Whether an app is part of a deployment that cannot be read, so that nobody knows when its turn comes.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use mesoscloud_marathon_api::id::app_of;
 use mesoscloud_marathon_api::shared::Shared;
 
 use super::place::Place;
@@ -47,11 +48,11 @@ impl Tasks {
     }
 
     pub fn get(&self, id: &str) -> Option<&Task> {
-        self.by_app.get(&Task::app_of(id)?)?.get(id)
+        self.by_app.get(&app_of(id)?)?.get(id)
     }
 
     pub fn get_mut(&mut self, id: &str) -> Option<&mut Task> {
-        self.by_app.get_mut(&Task::app_of(id)?)?.get_mut(id)
+        self.by_app.get_mut(&app_of(id)?)?.get_mut(id)
     }
 
     /// Adds a task, or replaces the one with its id.
@@ -71,7 +72,7 @@ impl Tasks {
     }
 
     pub fn remove(&mut self, id: &str) -> Option<Task> {
-        let app = Task::app_of(id)?;
+        let app = app_of(id)?;
         let tasks = self.by_app.get_mut(&app)?;
         let removed = tasks.remove(id)?;
         if tasks.is_empty() {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use mesoscloud_marathon_api::app::ANY_ROLE;
+use mesoscloud_marathon_api::id::{flatten, unflatten};
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
 use regex::Regex;
@@ -34,18 +35,14 @@ impl InstanceKey {
     pub fn of(id: &str) -> Option<Self> {
         let (_, [prefix, uuid]) = ID.captures(id)?.extract();
         Some(Self {
-            app: format!("/{}", prefix.replace('_', "/")),
+            app: unflatten(prefix),
             uuid: uuid.to_owned(),
         })
     }
 
     /// The id of the instance's task with this number.
     pub fn task_id(&self, number: u64) -> String {
-        format!(
-            "{}.instance-{}._app.{number}",
-            self.app[1..].replace('/', "_"),
-            self.uuid
-        )
+        format!("{}.instance-{}._app.{number}", flatten(&self.app), self.uuid)
     }
 }
 

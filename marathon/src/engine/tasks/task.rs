@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::definition::HealthCheck;
+use mesoscloud_marathon_api::id::instance_of;
 use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::task::IpAddress;
 use mesoscloud_marathon_api::time::Timestamp;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
@@ -80,13 +82,6 @@ pub struct Task {
     pub readiness: Option<Box<Readiness>>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct IpAddress {
-    pub ip_address: Option<String>,
-    pub protocol: String,
-}
-
 /// How much use a task is to its app, the least first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fitness {
@@ -160,27 +155,6 @@ impl Task {
         format!("{}{INSTANCE}{id}._app.1", app.task_prefix())
     }
 
-    /// The id of the app to which a task with this id belongs. Names of apps contain no `_`.
-    pub fn app_of(id: &str) -> Option<String> {
-        let (prefix, _) = Self::instance_of(id).rsplit_once(['.', '_'])?;
-        Some(format!("/{}", prefix.replace('_', "/")))
-    }
-
-    /// A task's id without the container's name and the number of the attempt. Tasks that were taken over can have the ids of any
-    /// version of the original (`Task.scala`), and these parts are optional there.
-    pub fn instance_of(id: &str) -> &str {
-        let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-        let id = id
-            .rsplit_once('.')
-            .filter(|(_, attempt)| is_number(attempt))
-            .map_or(id, |(rest, _)| rest);
-        let containers = ["._app", ".$anon"];
-        containers
-            .into_iter()
-            .find_map(|name| id.strip_suffix(name))
-            .unwrap_or(id)
-    }
-
     /// The id of the task that follows this one when it has ended.
     pub fn next_id(&self) -> Option<String> {
         let (instance, number) = self.id.rsplit_once("._app.")?;
@@ -188,7 +162,7 @@ impl Task {
     }
 
     pub fn instance_id(&self) -> &str {
-        Self::instance_of(&self.id)
+        instance_of(&self.id)
     }
 
     /// How calls to Mesos name it.
@@ -279,33 +253,6 @@ impl Task {
             started_at: self.started_at,
             version: Some(&self.version),
             health_check_results: results.collect(),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ids_of_every_version_name_their_app_and_their_instance() {
-        let uuid = "759afd71-015b-11f2-a5ab-da8c1767507f";
-        for app in ["/web", "/shop/web", "/a.b/1.2", "/a.instance-b", "/7"] {
-            let prefix = app[1..].replace('/', "_");
-            for (kind, rest) in [
-                ("_", ""),
-                (".", ""),
-                (".", ".3"),
-                (".marathon-", ".$anon"),
-                (".marathon-", ".$anon.2"),
-                (".marathon-", "._app.1"),
-                (".instance-", "._app.12"),
-            ] {
-                let instance = format!("{prefix}{kind}{uuid}");
-                let id = format!("{instance}{rest}");
-                assert_eq!(Task::app_of(&id).as_deref(), Some(app), "{id}");
-                assert_eq!(Task::instance_of(&id), instance);
-            }
         }
     }
 }

@@ -13,6 +13,7 @@ use http_body_util::BodyExt as _;
 use hyper::header::{ACCEPT, CONNECTION, CONTENT_TYPE, HOST};
 use hyper::{Request, client};
 use hyper_util::rt::TokioIo;
+use mesoscloud_marathon_api::id::app_of;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use rustix::io::Errno;
 use rustls::pki_types::ServerName;
@@ -23,7 +24,6 @@ use tokio_rustls::TlsConnector;
 
 use self::slots::Slots;
 use crate::engine::tasks::probe::{Outcome, Probe, ProbeKind};
-use crate::engine::tasks::task::Task;
 
 /// How much of a response's body is kept, in bytes.
 const MAX_BODY_SIZE: usize = 16 << 10;
@@ -53,7 +53,7 @@ pub struct Prober {
 impl Prober {
     /// Makes a probe when it is its turn. Its timeout begins then.
     pub async fn probe(&self, probe: &Probe) -> Outcome {
-        let app = Task::app_of(&probe.task).unwrap_or_default();
+        let app = app_of(&probe.task).unwrap_or_default();
         let result = self.slots.run(&app, || attempt(probe)).await;
         let displaced = || {
             Err(ProbeError::Local(

@@ -8,6 +8,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::record::encode;
+use mesoscloud_marathon_api::stored::inventory::Inventory;
+use mesoscloud_marathon_api::stored::original::{FENCE, Layout, STORAGE_VERSION};
 use mesoscloud_marathon_api::takeover::{
     ChangeKind, MARK_NODE, Original, Outcome, Responses, read_definition,
 };
@@ -19,10 +21,9 @@ use serde_json::{Value, json};
 
 use super::changes::own_state;
 use super::import::Import;
-use super::layout::Layout;
+use super::layout::Stamp;
 use super::nodes::{Nodes, Operation, Write};
 use super::plan::{self, Plan, Revert, Stop};
-use crate::storage::admission::{FENCE, STORAGE_VERSION};
 
 const RECORDED: &str = include_str!("../../../tests/recorded/takeover-1.11.24.json");
 const ROOT: &str = "state/group/2/root";
@@ -46,7 +47,10 @@ fn recorded() -> (Nodes, Import) {
         pods: None,
         deployments: json!([]),
     };
-    let mut import = Import::new(Original::read(&responses).unwrap(), Layout::Nested.stamp(&nodes));
+    let mut import = Import::new(
+        Original::read(&responses).unwrap(),
+        Stamp::of(Layout::Nested, &nodes),
+    );
     for (app, version) in import.missing_versions() {
         if let Some(shown) = recorded["versions"].get(format!("/v2/apps{app}/versions/{version}")) {
             import.add_earlier(read_definition(shown, None).unwrap());
@@ -353,4 +357,19 @@ fn records_and_transactions_stay_within_the_size_of_a_request() {
         }
     }
     assert!(own_state(&nodes).0.apps == import.tree.apps);
+}
+
+#[test]
+fn a_restore_reads_the_records_that_this_marathon_writes() {
+    let nodes = taken_over();
+    let (state, _) = super::changes::own_state(&nodes);
+    let inventory: Inventory = nodes
+        .0
+        .into_iter()
+        .map(|(path, node)| (path, node.data))
+        .collect();
+    let tasks = state.apps.keys().flat_map(|app| state.tasks_of(app));
+    assert_eq!(inventory.tasks, tasks.map(|task| task.id.clone()).collect());
+    assert!(!inventory.tasks.is_empty() && inventory.apps.keys().eq(state.apps.keys()));
+    assert_eq!(inventory.framework, state.framework);
 }

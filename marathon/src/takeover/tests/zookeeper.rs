@@ -1,8 +1,9 @@
 //! A copy of nodes that accepts and rejects writes as ZooKeeper does.
 
+use mesoscloud_marathon_api::stored::original::STORAGE_VERSION;
 use mesoscloud_marathon_api::takeover::{MARK_NODE, Report};
 
-use crate::storage::admission::{STORAGE_VERSION, check_takeover};
+use crate::storage::admission::check_takeover;
 use crate::takeover::nodes::{Node, Nodes, Operation, Write};
 use crate::takeover::plan::{Plan, Stop};
 

@@ -1,9 +1,9 @@
 //! The Services of apps. The operator sets only their selector, their ports and their owner, so users can change the rest, such as the type.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Service, ServicePort};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams, Preconditions};
@@ -68,6 +68,71 @@ impl Wanted {
             is_owned: !live.owner_references().is_empty(),
         }
     }
+
+    /// The cloud's Service, with every port on which the proxy listens. It stays as it is while there is none, because it needs one.
+    pub fn all_ports(cloud: &MesosCloud, routes: &Routes) -> Option<Self> {
+        let numbers: BTreeSet<_> = routes.apps.values().flat_map(|app| app.ports.values()).collect();
+        let ports = numbers.iter().map(|number| i32::from(**number));
+        let ports = ports.map(|n| port(format!("port-{n}"), n, "TCP", IntOrString::Int(n)));
+        (!numbers.is_empty()).then(|| Self {
+            target: ServiceTarget::Marathon,
+            switched_at: None,
+            selector: proxy_selector(cloud),
+            ports: ports.collect(),
+            is_owned: true,
+        })
+    }
+
+    /// The Service of an app, or without an app that of the cloud.
+    pub fn manifest(&self, cloud: &MesosCloud, app: Option<&MarathonApp>) -> Value {
+        let mut annotations = json!({TARGET_ANNOTATION: self.target});
+        if let Some(at) = self.switched_at {
+            annotations[SWITCHED_ANNOTATION] = json!(at.to_string());
+        }
+        let (mut name, mut owner) = (ports_service(cloud), cloud.owner_ref(&()));
+        if let Some(app) = app {
+            (name, owner) = (name_of(app), app.owner_ref(&()));
+            annotations[APP_ANNOTATION] = json!(app.name_any());
+        }
+        json!({
+            "apiVersion": "v1", "kind": "Service",
+            "metadata": {
+                "name": name, "annotations": annotations,
+                "labels": {MANAGED.0: MANAGED.1, INSTANCE_LABEL: cloud.name_any()},
+                "ownerReferences": Vec::from_iter(owner.filter(|_| self.is_owned)),
+            },
+            "spec": {"selector": self.selector, "ports": self.ports},
+        })
+    }
+}
+
+/// A change of a Service. It applies only to the version of the Service that was seen.
+#[derive(Debug)]
+pub enum Change {
+    Create(Wanted),
+    Update(Arc<Service>, Wanted),
+    /// The Service stays, but is no longer deleted with its owner.
+    Release(Arc<Service>),
+    Delete(Arc<Service>),
+}
+
+impl Change {
+    /// The change after which a Service is as wanted, unless it already is.
+    pub fn to(wanted: Wanted, live: Option<&Arc<Service>>) -> Option<Self> {
+        match live {
+            None => Some(Self::Create(wanted)),
+            Some(live) => (Wanted::of(live) != wanted).then(|| Self::Update(live.clone(), wanted)),
+        }
+    }
+
+    /// A Service that no MarathonApp asks for is deleted, unless it leads elsewhere than to the proxy: then it is the user's.
+    pub fn give_up(cloud: &MesosCloud, live: &Arc<Service>) -> Option<Self> {
+        let present = Wanted::of(live);
+        if present.selector == proxy_selector(cloud) {
+            return Some(Self::Delete(live.clone()));
+        }
+        present.is_owned.then(|| Self::Release(live.clone()))
+    }
 }
 
 /// A port of a Service.
@@ -118,84 +183,33 @@ impl<'a> Services<'a> {
         Self { api, client, cloud }
     }
 
-    /// Creates or changes the Service of an app. Returns false if its name belongs to somebody else.
-    pub async fn write(
-        &self,
-        app: &MarathonApp,
-        wanted: &Wanted,
-        live: Option<&Service>,
-    ) -> kube::Result<bool> {
-        let (name, owner) = (name_of(app), app.owner_ref(&()));
-        self.write_named(&name, app.metadata.name.as_ref(), owner, wanted, live)
-            .await
-    }
-
-    /// Gives the cloud's Service every port on which the proxy listens. It stays as it is while there is none, because it needs one.
-    pub async fn write_ports(&self, routes: &Routes, live: Option<&Service>) -> kube::Result<()> {
-        let numbers: BTreeSet<_> = routes.apps.values().flat_map(|app| app.ports.values()).collect();
-        let numbers = numbers.into_iter().map(|number| i32::from(*number));
-        let wanted = Wanted {
-            target: ServiceTarget::Marathon,
-            switched_at: None,
-            selector: proxy_selector(self.cloud),
-            ports: numbers
-                .map(|n| port(format!("port-{n}"), n, "TCP", IntOrString::Int(n)))
-                .collect(),
-            is_owned: true,
-        };
-        let (name, owner) = (ports_service(self.cloud), self.cloud.owner_ref(&()));
-        if !wanted.ports.is_empty() && !self.write_named(&name, None, owner, &wanted, live).await? {
-            tracing::warn!(
-                service = name,
-                "the Service for the apps' service ports already exists and does not belong to this cloud"
-            );
-        }
-        Ok(())
-    }
-
-    async fn write_named(
-        &self,
-        name: &str,
-        app: Option<&String>,
-        owner: Option<OwnerReference>,
-        wanted: &Wanted,
-        live: Option<&Service>,
-    ) -> kube::Result<bool> {
-        if live.is_some_and(|live| Wanted::of(live) == *wanted) {
-            return Ok(true);
-        }
-        let mut annotations = json!({TARGET_ANNOTATION: wanted.target});
-        let switched_at = wanted.switched_at.map(|at| at.to_string());
-        for (key, value) in [(APP_ANNOTATION, app.cloned()), (SWITCHED_ANNOTATION, switched_at)] {
-            if let Some(value) = value {
-                annotations[key] = Value::String(value);
+    /// Changes the Service of an app, or without an app another one. Returns false if its name belongs to somebody else.
+    pub async fn apply(&self, change: &Change, app: Option<&MarathonApp>) -> kube::Result<bool> {
+        let (live, mut patch) = match change {
+            Change::Create(wanted) => {
+                let service = serde_json::from_value(wanted.manifest(self.cloud, app));
+                return self.create(service.map_err(kube::Error::SerdeError)?).await;
             }
-        }
-        let mut service = json!({
-            "apiVersion": "v1", "kind": "Service",
-            "metadata": {
-                "name": name, "annotations": annotations,
-                "labels": {MANAGED.0: MANAGED.1, INSTANCE_LABEL: self.cloud.name_any()},
-                "ownerReferences": Vec::from_iter(owner.filter(|_| wanted.is_owned)),
-            },
-            "spec": {"selector": wanted.selector, "ports": wanted.ports},
-        });
-        let Some(live) = live else {
-            return self
-                .create(serde_json::from_value(service).map_err(kube::Error::SerdeError)?)
-                .await;
+            Change::Delete(live) => return self.delete(live).await.map(|()| true),
+            Change::Release(live) => (live, json!({"metadata": {"ownerReferences": []}})),
+            // One patch changes the selector and the ports together.
+            Change::Update(live, wanted) => {
+                let mut service = wanted.manifest(self.cloud, app);
+                let former = Wanted::of(live).selector.into_keys();
+                for key in former.filter(|key| !wanted.selector.contains_key(key)) {
+                    service["spec"]["selector"][key] = Value::Null;
+                }
+                (live, service)
+            }
         };
-        // One patch changes the selector and the ports together, and only of the Service that was seen.
-        service["metadata"]["resourceVersion"] = json!(live.resource_version());
-        let former = Wanted::of(live).selector.into_keys();
-        for key in former.filter(|key| !wanted.selector.contains_key(key)) {
-            service["spec"]["selector"][key] = Value::Null;
-        }
+        patch["metadata"]["resourceVersion"] = json!(live.resource_version());
         let params = PatchParams {
             field_manager: Some(FIELD_MANAGER.to_owned()),
             ..PatchParams::default()
         };
-        self.api.patch(name, &params, &Patch::Merge(service)).await?;
+        self.api
+            .patch(&live.name_any(), &params, &Patch::Merge(patch))
+            .await?;
         Ok(true)
     }
 
@@ -221,25 +235,8 @@ impl<'a> Services<'a> {
         }
     }
 
-    /// Deletes a Service that no MarathonApp asks for, unless it leads elsewhere than to the proxy: then it is the user's.
-    pub async fn give_up(&self, live: &Service) -> kube::Result<()> {
-        if Wanted::of(live).selector == proxy_selector(self.cloud) {
-            return self.delete(live).await;
-        }
-        if live.owner_references().is_empty() {
-            return Ok(());
-        }
-        let patch = Patch::Merge(
-            json!({"metadata": {"ownerReferences": [], "resourceVersion": live.resource_version()}}),
-        );
-        self.api
-            .patch(&live.name_any(), &PatchParams::default(), &patch)
-            .await
-            .map(drop)
-    }
-
     /// Deletes a Service, unless it has changed.
-    pub async fn delete(&self, live: &Service) -> kube::Result<()> {
+    async fn delete(&self, live: &Service) -> kube::Result<()> {
         let params = DeleteParams::default().preconditions(Preconditions {
             resource_version: live.resource_version(),
             uid: live.uid(),

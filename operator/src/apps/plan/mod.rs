@@ -1,310 +1,188 @@
-//! Plans the next changes for the apps of one cloud. A pure function: it has neither client nor clock.
+//! Decides what happens next to the apps of one cloud. A pure function: it has neither client nor clock.
+//!
+//! A plan contains what can be done with the information that is known. If more is needed, it ends with a [`Question`], and another plan is
+//! made with the answer. That way, the record and the Services never wait for Marathon.
 
-use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::ptr;
+pub mod changes;
+
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::Duration;
 
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::core::v1::Service;
 use kube::ResourceExt as _;
-use mesoscloud_crds::MarathonApp;
-use mesoscloud_crds::app::{DeletionPolicy, Drift};
-use serde_json::Value;
+use mesoscloud_common::election::elected::Known;
+use mesoscloud_crds::{MarathonApp, MesosCloud};
 
-use super::config::{Config, Content, Source, Unavailable, gather};
-use super::definition::definition;
+use self::changes::{Changes, Decision, Observed, Outcome, changes, note_orphans};
+use super::address::{Addresses, Targets};
+use super::obstacle::wrong_architecture;
 use super::reason;
-use super::record::{Record, Sent};
-use super::running::RunningApp;
+use super::record::Record;
+use super::status::is_as_declared;
+use crate::plan::is_paused;
 
-/// Time for the older of two MarathonApps with the same app to be deleted, when a MarathonApp is renamed.
-const TIME_TO_RENAME: SignedDuration = SignedDuration::from_secs(30);
+/// Pause before a failed pass is retried.
+pub const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval of passes while an app does not serve, because no event reports the reason.
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Marathon's refusal of an app, which is sent again when the circumstances have changed.
-#[derive(Clone, Debug)]
-pub struct Refusal {
-    /// A hash of everything that can affect the answer.
-    pub circumstances: u64,
-    pub message: String,
-    pub at: Instant,
+/// What is known about the apps of a cloud.
+#[derive(Default)]
+pub struct World {
+    pub apps: Observed,
+    /// The Services that the operator has created for the apps.
+    pub services: Vec<Arc<Service>>,
+    pub targets: Option<Targets>,
+    pub marathon: Contact,
+    /// The id with which Marathon has registered, if it has.
+    pub framework: Known<Option<String>>,
+    pub may_delete: Known<bool>,
 }
 
-/// The observed state of one cloud's apps.
-#[derive(Clone, Debug, Default)]
-pub struct Observed {
-    pub now: Timestamp,
-    pub declared: Vec<Arc<MarathonApp>>,
-    /// Those of other clouds that share this one's Marathon.
-    pub rivals: Vec<Arc<MarathonApp>>,
-    /// The ConfigMaps and Secrets that they use, as far as they have been read.
-    pub config: BTreeMap<Source, Content>,
-    /// What is known of MarathonApps that are not read: there is no room for them, or they are invalid and their cloud is unknown.
-    pub unreadable: Vec<Arc<MarathonApp>>,
-    /// The last saved record.
-    pub record: Record,
-    /// The apps in Marathon, by id.
-    pub running: BTreeMap<String, RunningApp>,
-    /// Marathon's recent refusals, by the app's id.
-    pub refusals: BTreeMap<String, Refusal>,
+/// What has come of asking Marathon.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub enum Contact {
+    #[default]
+    NotAsked,
+    NoLeader,
+    /// There is a leader, whose apps have not been requested.
+    Leads,
+    Failed(String),
+    /// [`Observed::running`] has its apps.
+    Responded,
 }
 
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Question {
+    /// Where can the Services lead?
+    Targets,
+    /// Which Marathon leads?
+    Leader,
+    /// Which apps does it have?
+    Apps,
+    /// Which framework of Mesos is it?
+    Framework,
+    /// Are the cloud and its namespace going to stay?
+    MayDelete,
+}
+
+/// What to do next.
+#[derive(Debug, Default)]
 pub struct Plan {
-    /// The record, which has to be saved first. Otherwise an operator that stops halfway would leave apps behind, or mistake its own
-    /// changes for those of others.
-    pub record: Record,
-    /// The ids of apps to delete in Marathon, and whether to cancel a deployment that is under way.
-    pub deletions: BTreeMap<String, bool>,
-    /// The decision for each MarathonApp, by name.
-    pub decisions: BTreeMap<String, Decision>,
+    /// The record to save first. If that fails, Marathon is not changed.
+    pub record: Option<Record>,
+    pub addresses: Option<Addresses>,
+    pub changes: Option<Changes>,
+    /// The apps that wait if the pass cannot continue. The others keep running, and their status is not changed.
+    pub waiting: Vec<Arc<MarathonApp>>,
+    /// Why the pass cannot continue: a reason and a message.
+    pub obstacle: Option<(&'static str, String)>,
+    pub question: Option<Question>,
+    /// When another pass is needed, even if no watch reports a change.
+    pub requeue: Option<Duration>,
 }
 
-impl Plan {
-    /// Whether this app is to be sent, because Marathon does not have it as it is declared.
-    pub fn sends(&self, app: &MarathonApp) -> bool {
-        matches!(self.decisions.get(&app.name_any()), Some(Decision::Apply { .. }))
+impl World {
+    fn has_apps(&self) -> bool {
+        !self.apps.declared.is_empty() || !self.apps.record.is_empty()
+    }
+
+    /// Whether changes in Marathon matter. With a proxy, those of undeclared apps change a Service.
+    pub fn follows_marathon(&self, cloud: &MesosCloud) -> bool {
+        self.has_apps() || cloud.spec.proxies.apps.is_some()
     }
 }
 
-#[derive(Clone, Debug, PartialEq)]
-pub enum Decision {
-    /// Send the app to Marathon.
-    Apply {
-        /// Whether to cancel a deployment that is under way. This is only done for deployments caused by a MarathonApp, which may never
-        /// finish.
-        forced: bool,
-    },
-    /// Do not change the app, and report this.
-    Keep(Outcome),
-    /// An older MarathonApp has the same app. Tools that rename an object create the new one first, so this MarathonApp waits for a while.
-    Claimed(Outcome),
-}
-
-/// What is reported in the status of a MarathonApp.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Outcome {
-    Sent,
-    /// Marathon already has the app.
-    Applied,
-    /// Marathon has the app with its previous variables, because the current ones are not available for this reason.
-    AppliedWithOldConfig(String),
-    /// The app was changed in Marathon, and the change stays.
-    Drifted,
-    /// The app has to wait for something that happens automatically.
-    Waiting(&'static str, String),
-    /// A person has to act.
-    Refused(&'static str, String),
-}
-
-pub fn plan(observed: &Observed) -> Plan {
-    let owners = owners(observed);
-    let mut plan = Plan::default();
-    for app in &observed.declared {
-        let (id, name) = (app.app_id(), app.name_any());
-        let owner = owners[&id];
-        if !ptr::eq(owner, app.as_ref()) {
-            plan.decisions.insert(name, claimed(app, owner, observed));
-            continue;
-        }
-        let config = gather(&app.spec.config_from, &observed.config);
-        let mut decision = decide(app, &config, observed);
-        if let (Decision::Apply { .. }, Some(refusal)) = (&decision, observed.refusals.get(&id))
-            && refusal.circumstances == circumstances(app, observed)
-        {
-            decision = Decision::Keep(Outcome::Refused(reason::REFUSED, refusal.message.clone()));
-        }
-        let before = observed.record.get(&id);
-        let sent = match &decision {
-            // An app that existed before stays when the MarathonApp is deleted, unless Marathon has accepted the MarathonApp's version.
-            Decision::Apply { .. } => Some(Sent {
-                by: app.uid().unwrap_or_default(),
-                generation: app.metadata.generation.unwrap_or_default(),
-                versions: Vec::new(),
-                config: config.map(|config| config.versions).unwrap_or_default(),
-                ends_with_it: !observed.running.contains_key(&id)
-                    || before.is_some_and(|sent| sent.ends_with_it),
-            }),
-            _ => before.cloned(),
-        };
-        if let Some(mut sent) = sent {
-            sent.ends_with_it &= app.spec.deletion_policy == DeletionPolicy::Delete;
-            // The app has changed, so the version before is another definition. A restore can bring that back.
-            if sent.versions.last() == observed.running.get(&id).map(|running| &running.version) {
-                sent.versions.drain(..sent.versions.len().saturating_sub(1));
+pub fn plan(cloud: &MesosCloud, world: &World) -> Plan {
+    let mut plan = Plan {
+        waiting: waiting(&world.apps, |_| false),
+        ..Plan::default()
+    };
+    match (&world.marathon, &world.targets) {
+        (Contact::NotAsked, None) => {
+            // Even while the cloud is paused, because the setting of a MarathonApp is lost when it is deleted.
+            let mut record = world.apps.record.clone();
+            note_orphans(&mut record, &world.apps.declared);
+            plan.record = world.has_apps().then_some(record);
+            if is_paused(cloud) {
+                let message = "the MesosCloud is paused, and so are its apps";
+                plan.obstacle = Some((reason::PAUSED, message.to_owned()));
+            } else {
+                plan.question = Some(Question::Targets);
             }
-            plan.record.insert(id, sent);
         }
-        plan.decisions.insert(name, decision);
+        (Contact::NotAsked, Some(targets)) => {
+            let addresses = Addresses::plan(cloud, &world.apps, &world.services, targets);
+            plan.requeue = addresses.is_waiting.then_some(RETRY_INTERVAL);
+            plan.addresses = Some(addresses);
+            plan.question = world.follows_marathon(cloud).then_some(Question::Leader);
+        }
+        (Contact::NoLeader, _) => {
+            let cause = wrong_architecture(cloud).map(|cause| format!(": {cause}"));
+            let message = format!("no Marathon leads yet{}", cause.unwrap_or_default());
+            plan.obstacle = Some((reason::NO_MARATHON, message));
+        }
+        (Contact::Leads, _) => plan.question = world.has_apps().then_some(Question::Apps),
+        (Contact::Failed(error), _) => {
+            plan.obstacle = Some((reason::NO_MARATHON, error.clone()));
+            plan.requeue = Some(RETRY_INTERVAL);
+        }
+        (Contact::Responded, _) => return in_marathon(cloud, world),
     }
-    for (id, sent) in &observed.record {
-        if owners.contains_key(id) || !observed.running.contains_key(id) {
-            continue;
+    plan
+}
+
+fn in_marathon(cloud: &MesosCloud, world: &World) -> Plan {
+    let (apps, changes) = (&world.apps, changes(&world.apps));
+    let mut plan = Plan {
+        waiting: waiting(apps, |app| changes.sends(app)),
+        ..Plan::default()
+    };
+    // A Marathon that has lost its state lacks apps that still run. They must be neither sent again nor forgotten.
+    let trusts_marathon = apps.declared.iter().any(|app| changes.sends(app))
+        || apps.record.keys().any(|id| !changes.record.contains_key(id));
+    let accepted = cloud.status.as_ref().and_then(|it| it.framework_id.as_ref());
+    let (checks_framework, deletes) = (
+        trusts_marathon && accepted.is_some(),
+        !changes.deletions.is_empty(),
+    );
+    match (&world.framework, &world.may_delete) {
+        (Known::Unknown, _) if checks_framework => plan.question = Some(Question::Framework),
+        // The next pass begins when the cloud's status accepts the new framework.
+        (Known::Known(framework), _) if checks_framework && framework.as_ref() != accepted => {
+            let message = "Marathon may have lost its state, so the app could run twice: the MesosCloud's conditions say what to do";
+            plan.obstacle = Some((reason::STATE_LOST, message.to_owned()));
+            plan.requeue = Some(POLL_INTERVAL);
         }
-        plan.record.insert(id.clone(), sent.clone());
-        // One that was recreated has another UID, but still declares the app.
-        let is_declared = |app: &Arc<MarathonApp>| sent.is_from(app) || app.app_id() == *id;
-        if sent.ends_with_it && !observed.unreadable.iter().any(is_declared) {
-            plan.deletions.insert(id.clone(), may_force(id, observed));
+        (_, Known::Unknown) if deletes => plan.question = Some(Question::MayDelete),
+        (_, Known::Known(false)) if deletes => {}
+        _ => {
+            plan.requeue = (!is_settled(apps, &changes)).then_some(POLL_INTERVAL);
+            plan.record = Some(changes.record.clone());
+            plan.changes = Some(changes);
         }
     }
     plan
 }
 
-/// What Marathon is sent for an app. It is not a part of the plan, because many apps can have the same long variables.
-pub fn sent_definition(app: &MarathonApp, observed: &Observed) -> Value {
-    let config = gather(&app.spec.config_from, &observed.config).unwrap_or_default();
-    definition(&app.spec.app, &config.variables)
+/// The apps that are not as declared. Only `is_sent` reveals that Marathon has lost or changed an app whose status is still `Ready`.
+fn waiting(apps: &Observed, is_sent: impl Fn(&MarathonApp) -> bool) -> Vec<Arc<MarathonApp>> {
+    let waiting = apps
+        .declared
+        .iter()
+        .filter(|app| !is_as_declared(app) || is_sent(app));
+    waiting.cloned().collect()
 }
 
-/// A hash of everything that can affect Marathon's answer: the app, its variables, and the ids of the other apps.
-pub fn circumstances(app: &MarathonApp, observed: &Observed) -> u64 {
-    let mut hash = DefaultHasher::new();
-    (app.uid(), app.metadata.generation).hash(&mut hash);
-    let config = gather(&app.spec.config_from, &observed.config);
-    config.map(|config| config.versions).ok().hash(&mut hash);
-    observed.running.keys().for_each(|id| id.hash(&mut hash));
-    hash.finish()
-}
-
-/// Records which apps stay when their MarathonApps are deleted. This takes effect at once, even if no Marathon answers.
-pub fn note_orphans(record: &mut Record, declared: &[Arc<MarathonApp>]) {
-    for app in declared {
-        if let Some(sent) = record.get_mut(&app.app_id()).filter(|sent| sent.is_from(app)) {
-            sent.ends_with_it &= app.spec.deletion_policy == DeletionPolicy::Delete;
-        }
-    }
-}
-
-/// Adds to the record of a plan that Marathon has accepted an app, as this version.
-pub fn note_accepted(record: &mut Record, observed: &Observed, app: &MarathonApp, version: String) {
-    let id = app.app_id();
-    if let Some(sent) = record.get_mut(&id) {
-        // If nothing changes, the app keeps its version.
-        let unchanged = observed.running.get(&id).map(|running| running.version.clone());
-        sent.versions = unchanged.into_iter().chain([version]).collect();
-        sent.ends_with_it = app.spec.deletion_policy == DeletionPolicy::Delete;
-    }
-}
-
-/// Takes back what the record of a plan says about an app that Marathon was not sent, or has refused.
-pub fn note_unchanged(record: &mut Record, observed: &Observed, id: &str) {
-    match (record.get_mut(id), observed.record.get(id)) {
-        (Some(sent), Some(before)) => {
-            *sent = Sent {
-                ends_with_it: sent.ends_with_it,
-                ..before.clone()
-            }
-        }
-        _ => drop(record.remove(id)),
-    }
-}
-
-/// The owner of each app: the oldest MarathonApp with its id. If two were created in the same second, the previous owner.
-fn owners(observed: &Observed) -> BTreeMap<String, &MarathonApp> {
-    let rank = |id: &str, app: &MarathonApp| {
-        let had_it = observed.record.get(id).is_some_and(|sent| sent.is_from(app));
-        (app.creation_timestamp(), !had_it, app.name_any())
+/// Whether everything that the apps wait for is reported by a watch or an event. A change of another cloud's apps is not.
+fn is_settled(apps: &Observed, changes: &Changes) -> bool {
+    let serves = |app: &Arc<MarathonApp>| {
+        let may_get_app = matches!(
+            changes.decisions[&app.name_any()],
+            Decision::Claimed(Outcome::Waiting(..))
+        );
+        let running = apps.running.get(&app.app_id());
+        !may_get_app && running.is_some_and(|running| running.serving() >= running.instances)
     };
-    let mut owners = BTreeMap::<String, &MarathonApp>::new();
-    for app in &observed.declared {
-        let id = app.app_id();
-        let owner = owners.entry(id.clone()).or_insert(app);
-        if rank(&id, app) < rank(&id, owner) {
-            *owner = app;
-        }
-    }
-    // Another cloud has to find the same, and does not know this one's record.
-    let age = |app: &MarathonApp| (app.creation_timestamp(), app.uid());
-    for rival in &observed.rivals {
-        let owner = owners.entry(rival.app_id()).or_insert(rival);
-        if age(rival) < age(owner) {
-            *owner = rival;
-        }
-    }
-    owners
+    apps.declared.iter().all(serves) && apps.rivals.is_empty()
 }
-
-/// The decision for an app that belongs to `owner`, which is older.
-fn claimed(app: &MarathonApp, owner: &MarathonApp, observed: &Observed) -> Decision {
-    let is_ours = observed.declared.iter().any(|ours| ptr::eq(owner, ours.as_ref()));
-    let by = if is_ours {
-        owner.name_any()
-    } else {
-        // It may be another tenant's.
-        "of another MesosCloud in front of the same Mesos cluster".to_owned()
-    };
-    let message = format!("MarathonApp {by}, which is older, has the same app.id: delete one of the two");
-    let created = app.creation_timestamp();
-    let is_new = created.is_some_and(|created| observed.now.duration_since(created.0) < TIME_TO_RENAME);
-    let outcome = if is_new {
-        Outcome::Waiting
-    } else {
-        Outcome::Refused
-    };
-    Decision::Claimed(outcome(reason::CLAIMED, message))
-}
-
-fn decide(app: &MarathonApp, config: &Result<Config, Unavailable>, observed: &Observed) -> Decision {
-    let id = &app.app_id();
-    let apply = |forced| match config {
-        Ok(_) => Decision::Apply { forced },
-        // Until the variables are available, the running app is not changed.
-        Err(Unavailable::Unknown(why) | Unavailable::Missing(why)) => {
-            Decision::Keep(Outcome::Waiting(reason::NO_CONFIG, why.clone()))
-        }
-        Err(Unavailable::Refused(why)) => Decision::Keep(Outcome::Refused(reason::NO_CONFIG, why.clone())),
-    };
-    let Some(running) = observed.running.get(id) else {
-        return apply(false);
-    };
-    let sent = observed.record.get(id).filter(|sent| sent.is_from(app));
-    let is_ours = comes_from_us(id, observed);
-    let stays_changed = !is_ours && app.spec.drift == Drift::Report;
-    let is_current = sent.is_some_and(|sent| {
-        let has_config = config.as_ref().map_or(true, |config| {
-            // Some writes to a source do not change its entries.
-            let is_same = || running.has_variables_of(&definition(&app.spec.app, &config.variables));
-            config.versions == sent.config || is_same()
-        });
-        let is_given = Some(sent.generation) == app.metadata.generation && !sent.versions.is_empty();
-        // Sending new variables would undo the change in Marathon.
-        is_given && (has_config || stays_changed)
-    });
-    match (is_current, is_ours) {
-        (true, true) => Decision::Keep(match config {
-            Err(Unavailable::Missing(why) | Unavailable::Refused(why)) => {
-                Outcome::AppliedWithOldConfig(why.clone())
-            }
-            Ok(_) | Err(Unavailable::Unknown(_)) => Outcome::Applied,
-        }),
-        (true, false) if stays_changed => Decision::Keep(Outcome::Drifted),
-        _ if !running.is_deploying() => apply(false),
-        _ if may_force(id, observed) => apply(true),
-        _ => {
-            let message = "somebody else is changing the app in Marathon; if that deployment does not finish, cancel it in Marathon";
-            Decision::Keep(Outcome::Waiting(reason::DEPLOYING, message.to_owned()))
-        }
-    }
-}
-
-/// Whether the running version of an app comes from its MarathonApp.
-fn comes_from_us(id: &str, observed: &Observed) -> bool {
-    let (sent, running) = (observed.record.get(id), observed.running.get(id));
-    sent.zip(running)
-        .is_some_and(|(sent, running)| sent.versions.is_empty() || sent.versions.contains(&running.version))
-}
-
-/// Whether the app's deployments come from the operator and change no other app. Only such deployments may be cancelled.
-fn may_force(id: &str, observed: &Observed) -> bool {
-    let Some(running) = observed.running.get(id) else {
-        return false;
-    };
-    let mut others = observed.running.values().filter(|other| other.id != id);
-    running.is_deploying()
-        && comes_from_us(id, observed)
-        && !others.any(|other| other.shares_deployment(running))
-}
-
-#[cfg(test)]
-mod tests;

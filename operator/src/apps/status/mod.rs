@@ -3,11 +3,13 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt as _;
 use mesoscloud_common::app::compatibility::{HOST_PATH_NOT_MOUNTED, Incompatibility};
+use mesoscloud_crds::app::TaskFailure;
 use mesoscloud_crds::{MarathonApp, MarathonAppStatus};
+use mesoscloud_marathon_api::responses::app::Task;
 
-use super::plan::Outcome;
+use super::plan::changes::Outcome;
 use super::reason;
-use super::running::{RunningApp, Task};
+use super::running::RunningApp;
 use crate::status::conditions::{Draft, READY, RECONCILING, STALLED, draft, manual_action_required, stamp};
 
 /// Most addresses in a status.
@@ -16,7 +18,7 @@ const ADDRESSES: usize = 10;
 pub const ADDRESS_READY: &str = "AddressReady";
 
 /// The part of a status that describes the app's address.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Address {
     pub address: Option<String>,
     pub condition: Draft,
@@ -55,9 +57,15 @@ pub fn status(
         status.version.clone_from(&running.version);
         status.summary = format!("{}/{}", running.serving(), running.instances);
         let failures = running.tasks.iter().filter_map(Task::failed_check);
-        let known = [running.last_task_failure.clone(), status.last_failure.take()];
-        let failures = failures.chain(known.into_iter().flatten());
+        let failures = failures.chain(running.last_task_failure.clone());
         status.last_failure = failures
+            .map(|it| TaskFailure {
+                message: it.message,
+                task_id: it.task_id,
+                host: it.host,
+                timestamp: it.timestamp,
+            })
+            .chain(status.last_failure.take())
             .filter(|failure| failure.timestamp >= running.version)
             .max_by(|one, other| one.timestamp.cmp(&other.timestamp));
     }
@@ -74,13 +82,11 @@ pub fn status(
 /// The addresses of the first tasks that serve. A task whose health is not known stays listed if the status `before` has it, so that a
 /// change of Marathon's leader empties no load balancer.
 fn addresses(running: &RunningApp, before: &MarathonAppStatus) -> Vec<String> {
-    let address = |task: &Task| {
-        let address = format!("{}:{}", task.host, task.ports.first()?);
-        // A task of a newer version has only taken over the port of a listed one.
-        let was_listed = task.version <= before.version && before.addresses.contains(&address);
-        running.is_serving(task).unwrap_or(was_listed).then_some(address)
-    };
-    let mut addresses: Vec<_> = running.tasks.iter().filter_map(address).take(ADDRESSES).collect();
+    // A task of a newer version has only taken over the port of a listed one.
+    let mut addresses = running.addresses(|task| {
+        task.version <= before.version && task.address().is_some_and(|it| before.addresses.contains(&it))
+    });
+    addresses.truncate(ADDRESSES);
     addresses.sort();
     addresses
 }
@@ -153,7 +159,7 @@ fn judge(
     };
     let is_serving = serving >= running.instances;
     let serving = format!("{serving} of {} instances are ready", running.instances);
-    let ignored = running.ignored_fields(&app.spec.app);
+    let ignored = running.definition.ignored_fields(&app.spec.app);
     if ignored.iter().any(|field| field == "container.portMappings") {
         let message = "this Marathon does not support container.portMappings, so the app cannot be reached: write \
                        container.docker.network: BRIDGE and container.docker.portMappings";

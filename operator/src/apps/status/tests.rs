@@ -1,4 +1,5 @@
 use k8s_openapi::jiff::Timestamp;
+use mesoscloud_support::serving::histories;
 use serde_json::{Value, json};
 
 use super::*;
@@ -23,7 +24,7 @@ fn running(tasks: i32, more: Value) -> RunningApp {
     for (field, value) in more.as_object().unwrap() {
         shown[field] = value.clone();
     }
-    serde_json::from_value(shown).unwrap()
+    shown.into()
 }
 
 /// The status after a pass.
@@ -283,5 +284,16 @@ fn an_obstacle_stalls_only_an_app_whose_tasks_cannot_start() {
             found[0].message.ends_with("why: how"),
             expected.1 != reason::APP_READY
         );
+    }
+}
+
+#[test]
+fn the_status_agrees_on_which_tasks_serve() {
+    for history in histories() {
+        let mut app = app();
+        for response in &history.responses {
+            app.status = Some(after(&app, Outcome::Applied, Some(&response.clone().into())));
+        }
+        assert_eq!(app.status.unwrap().addresses, history.serving, "{history:?}");
     }
 }

@@ -8,6 +8,7 @@ use std::num::NonZero;
 use std::path::Path;
 use std::thread::available_parallelism;
 
+use mesoscloud_marathon_api::id::{flatten, unflatten};
 use serde::Serialize;
 
 use crate::haproxy::limits::MOST_CLIENTS;
@@ -63,7 +64,7 @@ impl Backend {
         let (app, rest) = name.split_once(':')?;
         let (port, mode) = rest.split_once(':')?;
         Some(Self {
-            app: format!("/{}", app.replace('_', "/")),
+            app: unflatten(app),
             port: port.to_owned(),
             mode: if mode == "http" { Mode::Http } else { Mode::Tcp },
         })
@@ -72,7 +73,7 @@ impl Backend {
 
 impl Display for Backend {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let app = self.app.trim_start_matches('/').replace('/', "_");
+        let app = flatten(&self.app);
         write!(f, "{app}:{}:{}", self.port, self.mode)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mesoscloud_common::app::lenient::or_default;
+use mesoscloud_marathon_api::lenient::or_default;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -3,19 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-use mesoscloud_common::app::ports::{Declared, PortFields};
 use mesoscloud_common::cloud::hash::content_hash;
 use mesoscloud_common::http::Error;
+use mesoscloud_common::marathon::Marathon;
 use mesoscloud_common::reach::admit;
+use mesoscloud_marathon_api::id::is_app_id;
+use mesoscloud_marathon_api::ports::{Declared, PortFields};
+use mesoscloud_marathon_api::responses::envelopes::{Identified, MAX_APPS};
+use mesoscloud_marathon_api::responses::serving::Verdict;
+use serde::Deserialize as _;
+use serde_json::value::RawValue;
 use tokio::net::TcpSocket;
 
-use super::claims::{Claims, MOST_PORTS, is_app_id, quoted};
+use super::claims::{Claims, MOST_PORTS, quoted};
 use super::layout::{Claimant, Layout};
-use super::marathon::Marathon;
 use super::ports::ids;
 use super::resolver::Resolver;
 use super::servers::Task;
-use super::shown::{FormerPorts, ShownApp, Verdict};
+use super::shown::{FormerPorts, ShownApp};
 use crate::haproxy::AppsSettings;
 
 /// Most earlier definitions of an app whose ports are read. Tasks of still older ones are taken to have the present ports.
@@ -55,10 +60,21 @@ impl Catalog {
     /// Reads all apps.
     pub async fn read_all(&mut self, marathon: &Marathon, settings: &AppsSettings) -> Result<Update, Error> {
         let (mut apps, mut ids) = (Vec::new(), BTreeSet::new());
-        for app in marathon.apps().await? {
-            ids.insert(app.as_ref().map_or_else(String::clone, |app| app.id.clone()));
-            apps.extend(app.ok().filter(|app| is_app_id(&app.id)));
-        }
+        let read = |app: &RawValue| {
+            match ShownApp::parse(app) {
+                Ok(app) => {
+                    ids.insert(app.id.clone());
+                    apps.extend(is_app_id(&app.id).then_some(app));
+                }
+                Err(error) => {
+                    let id = Identified::deserialize(app).ok().map(|app| app.id);
+                    tracing::warn!(app = id, %error, "failed to read an app, so it keeps its servers");
+                    ids.extend(id);
+                }
+            }
+            Ok(())
+        };
+        marathon.apps("", MAX_APPS, read).await?;
         self.apps.retain(|id, _| ids.contains(id));
         self.dated.retain(|id, _| ids.contains(id));
         self.former_ports.retain(|id, _| ids.contains(id));
@@ -81,7 +97,8 @@ impl Catalog {
     ) -> Result<Update, Error> {
         let mut apps = Vec::new();
         for id in ids.iter().filter(|id| is_app_id(id)) {
-            match marathon.app(id).await? {
+            let app = marathon.app(id).await?.and_then(|app| ShownApp::parse(&app).ok());
+            match app.filter(|app| app.id == *id) {
                 Some(app) => apps.push(app),
                 // Only the list of all apps proves that one is gone.
                 None if self.apps.contains_key(id) => return self.read_all(marathon, settings).await,
@@ -184,7 +201,7 @@ impl Catalog {
     fn tasks(&self, app: &ShownApp, settings: &AppsSettings) -> Tasks {
         let (ports, mut tasks) = (ports(&app.fields), Tasks::default());
         let ids = ids(&ports);
-        for task in &app.tasks {
+        for task in app.tasks.iter() {
             let verdict = app.verdict(task);
             if verdict == Verdict::Unfit {
                 continue;
@@ -250,4 +267,32 @@ fn can_listen(port: u16) -> bool {
     shared
         .and_then(|()| socket.bind((Ipv4Addr::UNSPECIFIED, port).into()))
         .is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use mesoscloud_support::serving::histories;
+
+    use super::super::servers::serving;
+    use super::super::shown::tests::shown;
+    use super::*;
+
+    #[test]
+    fn the_proxy_agrees_on_which_tasks_serve() {
+        for history in histories() {
+            let mut tasks = Vec::<Task>::new();
+            for app in &history.responses {
+                let all = Catalog::default()
+                    .tasks(&shown(app), &AppsSettings::default())
+                    .all;
+                tasks = serving(all, |key| tasks.iter().any(|task| task.key == key));
+            }
+            let addresses = tasks.iter().flat_map(|task| task.addresses.values().flatten());
+            assert_eq!(
+                addresses.map(ToString::to_string).collect::<Vec<_>>(),
+                history.serving,
+                "{history:?}"
+            );
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! What an app asks of the proxy, by its ports and by the labels of marathon-lb.
 
-use mesoscloud_common::app::ports::Declared;
+use mesoscloud_marathon_api::ports::Declared;
 
 use super::ports::ids;
 use super::shown::ShownApp;
@@ -37,18 +37,6 @@ pub struct PortClaim {
     pub mode: Mode,
     /// Valid hosts with the beginning of a path, such as `shop.example.com/`. The host `*` stands for all that no app has.
     pub hosts: Vec<String>,
-}
-
-/// Whether an id is one that Marathon accepts. Only then may it become part of a URL, or of a backend's name.
-pub fn is_app_id(id: &str) -> bool {
-    let is_segment = |segment: &str| {
-        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.".contains(c);
-        segment.starts_with(|c: char| c.is_ascii_alphanumeric()) && segment.chars().all(is_allowed)
-    };
-    id.len() <= 1024
-        && id
-            .strip_prefix('/')
-            .is_some_and(|path| path.split('/').all(is_segment))
 }
 
 /// A user's text as it stands in a message.

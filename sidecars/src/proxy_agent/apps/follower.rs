@@ -11,13 +11,12 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use mesoscloud_common::http::Error;
 use mesoscloud_common::lock;
-use reqwest::Response;
+use mesoscloud_common::marathon::{Events, Marathon};
+use mesoscloud_marathon_api::responses::events::Subject;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::catalog::{Catalog, Update};
-use super::events::{EventStream, Subject};
-use super::marathon::Marathon;
 use crate::haproxy::{AppsSettings, Kind, Server};
 use crate::proxy_agent::config_map::Desired;
 use crate::proxy_agent::election::{self, Elected};
@@ -32,6 +31,19 @@ const SEARCH: Duration = Duration::from_secs(60);
 const RESYNC: Duration = Duration::from_secs(30);
 /// If more apps have changed, it is cheaper to read all.
 const MOST_CHANGED: usize = 100;
+/// Time limit of a request. A new leader first reads all apps from ZooKeeper.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The events that follow a change of an app or of its tasks. Those of deployments are left out, because each can have all apps.
+const TYPES: [&str; 6] = [
+    "api_post_event",
+    "app_terminated_event",
+    "health_status_changed_event",
+    "instance_changed_event",
+    "instance_health_changed_event",
+    "status_update_event",
+];
+/// Longest line that is read. Marathon cannot store a larger app.
+const LONGEST_LINE: usize = 2 << 20;
 
 /// Sends what it reads to `found`. Never ends.
 pub async fn run(mut desired: watch::Receiver<Desired>, found: mpsc::Sender<Update>, status: &Status) {
@@ -119,7 +131,7 @@ async fn wait_until_leads<'a>(desired: &Desired, server: &'a Server) -> (&'a str
     while probe::leads(Kind::Apps, &access, false).await != Some(true) {
         sleep(POLL).await;
     }
-    (&server.name, Marathon(access))
+    (&server.name, Marathon::new(access).with_timeout(TIMEOUT))
 }
 
 /// The apps that have changed since they were read.
@@ -138,7 +150,7 @@ async fn follow(
     found: &mpsc::Sender<Update>,
     status: &Status,
 ) -> Result<Infallible, Error> {
-    let (events, changed) = (marathon.events().await?, Changed::default());
+    let (events, changed) = (marathon.events(&TYPES, LONGEST_LINE).await?, Changed::default());
     let read = async {
         let mut resync = Instant::now();
         loop {
@@ -173,14 +185,9 @@ async fn follow(
     }
 }
 
-async fn note_events(mut events: Response, changed: &Changed) -> Result<Infallible, Error> {
-    let mut stream = EventStream::default();
+async fn note_events(mut events: Events, changed: &Changed) -> Result<Infallible, Error> {
     loop {
-        let piece = events
-            .chunk()
-            .await?
-            .ok_or("Marathon has closed its event stream")?;
-        for subject in stream.read(&piece) {
+        for subject in events.next().await? {
             let mut apps = lock(&changed.apps);
             match (subject, apps.as_mut()) {
                 (Subject::App(id), Some(ids)) if ids.len() < MOST_CHANGED => drop(ids.insert(id)),

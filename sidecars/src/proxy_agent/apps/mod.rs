@@ -3,17 +3,15 @@
 //! - `shown` reads an app as Marathon returns it, `ports` finds its ports in earlier definitions, and `claims` reads what the app asks of
 //!   the proxy.
 //! - `layout` decides which app gets which port and host, and `servers` which tasks get requests. Both are pure.
-//! - `events` and `marathon` are the client, and `resolver` finds the addresses of the tasks' hosts.
+//! - `resolver` finds the addresses of the tasks' hosts.
 //! - `catalog` uses these to know the apps, and `follower` keeps it connected to the leading Marathon.
 //! - `driver` applies what they find: tasks through HAProxy's socket, a new layout by a reload.
 
 mod catalog;
 mod claims;
 mod driver;
-mod events;
 mod follower;
 mod layout;
-mod marathon;
 mod ports;
 mod resolver;
 mod servers;

@@ -1,6 +1,6 @@
 //! What makes a port the same port when an update reorders, adds or removes the ports of an app.
 
-use mesoscloud_common::app::ports::Declared;
+use mesoscloud_marathon_api::ports::Declared;
 
 /// What each port is called in the names of backends: by its service port, which stays when its index changes.
 pub fn ids(ports: &[Declared]) -> Vec<String> {

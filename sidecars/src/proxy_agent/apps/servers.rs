@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
 
-use super::shown::Verdict;
+use mesoscloud_marathon_api::responses::serving::{self, Verdict};
+
 use crate::haproxy::apps::{Backend, NOBODY, SERVER_OPTIONS, Servers};
 
 /// A task that may get requests.
@@ -16,17 +17,9 @@ pub struct Task {
     pub addresses: BTreeMap<String, Option<SocketAddrV4>>,
 }
 
-/// The tasks of an app that get requests. A task about which Marathon knows too little gets them if it has got them so far.
-pub fn serving(mut tasks: Vec<Task>, has_served: impl Fn(&str) -> bool) -> Vec<Task> {
-    let serves = |task: &Task| match task.verdict {
-        Verdict::Unfit => false,
-        Verdict::HealthUnknown | Verdict::ReadinessUnknown => has_served(&task.key),
-        Verdict::Fit => true,
-    };
-    // A proxy that starts during a deployment never sees the results of the steps that are over.
-    let has_none = !tasks.iter().any(serves);
-    tasks.retain(|task| serves(task) || has_none && task.verdict == Verdict::ReadinessUnknown);
-    tasks
+/// The tasks of an app that get requests. `has_served` gets the key of a task.
+pub fn serving(tasks: Vec<Task>, has_served: impl Fn(&str) -> bool) -> Vec<Task> {
+    serving::serving(tasks, |task| task.verdict, |task| has_served(&task.key))
 }
 
 /// The servers of a backend whose app has these tasks that serve.
@@ -133,24 +126,6 @@ mod tests {
             key: key.to_owned(),
             verdict,
             addresses: [("0".to_owned(), "10.0.0.7:31000".parse().ok())].into(),
-        }
-    }
-
-    #[test]
-    fn a_task_of_unknown_health_keeps_what_it_has() {
-        use Verdict::{Fit, HealthUnknown, ReadinessUnknown, Unfit};
-        for (old, new, expected) in [
-            (Fit, Fit, "old new"),
-            (HealthUnknown, HealthUnknown, "old"),
-            (Unfit, HealthUnknown, ""),
-            (Unfit, Fit, "new"),
-            (Fit, ReadinessUnknown, "old"),
-            (ReadinessUnknown, ReadinessUnknown, "old"),
-            (Unfit, ReadinessUnknown, "new"),
-        ] {
-            let found = serving(vec![task("old", old), task("new", new)], |key| key == "old");
-            let keys: Vec<_> = found.into_iter().map(|task| task.key).collect();
-            assert_eq!(keys.join(" "), expected, "{old:?} {new:?}");
         }
     }
 

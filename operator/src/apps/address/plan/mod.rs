@@ -5,11 +5,12 @@ use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
-use mesoscloud_common::app::ports::PortFields;
+use mesoscloud_common::app::ports::Port;
 use mesoscloud_common::app::routes::AppRoutes;
 use mesoscloud_common::app::service::{ServicePort, service_ports};
 use mesoscloud_crds::app::ServiceTarget;
 use mesoscloud_crds::{MarathonApp, MesosCloud};
+use mesoscloud_marathon_api::ports::PortFields;
 use mesoscloud_sidecars::haproxy::apps::DRAIN;
 
 use super::service::{Selector, Wanted, name_of, port, ports_service, proxy_selector};
@@ -31,6 +32,40 @@ pub enum Proxy<'a> {
     Serves(Option<&'a AppRoutes>),
 }
 
+/// What matters of a Deployment, which can be large.
+#[derive(Debug)]
+pub struct Pods {
+    needed: i32,
+    available: i32,
+    is_status_current: bool,
+    /// Empty if a Service cannot have the Deployment's selector.
+    pub selector: Selector,
+    pub ports: Vec<i32>,
+}
+
+impl From<Deployment> for Pods {
+    fn from(deployment: Deployment) -> Self {
+        let (spec, status) = (
+            deployment.spec.unwrap_or_default(),
+            deployment.status.unwrap_or_default(),
+        );
+        let has_only_labels = spec.selector.match_expressions.is_none_or(|it| it.is_empty());
+        let containers = spec.template.spec.into_iter().flat_map(|pod| pod.containers);
+        let ports = containers.filter_map(|container| container.ports).flatten();
+        Self {
+            needed: spec.replicas.unwrap_or(1).max(1),
+            available: status.available_replicas.unwrap_or(0),
+            is_status_current: status.observed_generation == deployment.metadata.generation,
+            selector: spec
+                .selector
+                .match_labels
+                .filter(|_| has_only_labels)
+                .unwrap_or_default(),
+            ports: ports.map(|port| port.container_port).collect(),
+        }
+    }
+}
+
 pub struct Situation<'a> {
     pub cloud: &'a MesosCloud,
     pub app: &'a MarathonApp,
@@ -38,7 +73,7 @@ pub struct Situation<'a> {
     /// The Service that was created for the app.
     pub live: Option<&'a Service>,
     /// The Deployment with that Service's name, if [it is needed](needs_deployment).
-    pub deployment: Option<&'a Deployment>,
+    pub deployment: Option<&'a Pods>,
     pub now: Timestamp,
 }
 
@@ -59,10 +94,10 @@ pub fn needs_deployment(app: &MarathonApp, live: Option<&Service>) -> bool {
 }
 
 pub fn plan(situation: &Situation<'_>) -> Plan {
-    let ports = service_ports(&PortFields::of(&situation.app.spec.app).ports());
+    let ports = service_ports(&Port::all(&PortFields::of(&situation.app.spec.app)));
     let (service, address) = match situation.app.spec.service {
         Some(_) if ports.is_empty() => (None, no_ports()),
-        Some(_) if name_of(situation.app) == ports_service(situation.cloud) => (None, situation.taken()),
+        Some(_) if name_of(situation.app) == ports_service(situation.cloud) => (None, taken(situation.app)),
         Some(service) => situation.with_service(service.target, &ports),
         None if situation.is_unserved() || !ports.iter().any(is_tcp) => {
             return Plan::default();
@@ -92,23 +127,23 @@ fn number(port: u64) -> i32 {
     port.try_into().unwrap_or(i32::MAX)
 }
 
-impl Situation<'_> {
-    /// Somebody else has the Service's name.
-    pub fn taken(&self) -> Address {
-        let name = name_of(self.app);
-        let message = format!(
-            "the Service {name} already exists and does not belong to this MarathonApp: delete it, rename the \
+/// Somebody else has the Service's name.
+pub fn taken(app: &MarathonApp) -> Address {
+    let name = name_of(app);
+    let message = format!(
+        "the Service {name} already exists and does not belong to this MarathonApp: delete it, rename the \
              MarathonApp, or remove spec.service"
-        );
-        not_ready(None, reason::SERVICE_TAKEN, message)
-    }
+    );
+    not_ready(None, reason::SERVICE_TAKEN, message)
+}
 
-    /// The API server does not accept the Service.
-    pub fn refused(&self, why: &str) -> Address {
-        let message = format!("the API server rejects the Service {}: {why}", name_of(self.app));
-        not_ready(None, reason::SERVICE_REFUSED, message)
-    }
+/// The API server does not accept the Service.
+pub fn refused(app: &MarathonApp, why: &str) -> Address {
+    let message = format!("the API server rejects the Service {}: {why}", name_of(app));
+    not_ready(None, reason::SERVICE_REFUSED, message)
+}
 
+impl Situation<'_> {
     fn with_service(&self, target: ServiceTarget, ports: &[ServicePort]) -> (Option<Wanted>, Address) {
         let (name, live) = (name_of(self.app), self.live.map(Wanted::of));
         let first = ports.iter().find(|port| is_tcp(port)).unwrap_or(&ports[0]);
@@ -243,35 +278,20 @@ impl Situation<'_> {
     fn to_deployment(&self, ports: &[ServicePort]) -> Result<Wanted, String> {
         let name = name_of(self.app);
         let missing = || format!("the Deployment {name} exists: kubectl mesos convert generates it");
-        let deployment = self.deployment.ok_or_else(missing)?;
-        let (spec, status) = (
-            deployment.spec.as_ref().ok_or_else(missing)?,
-            deployment.status.clone().unwrap_or_default(),
-        );
-        let (needed, available) = (
-            spec.replicas.unwrap_or(1).max(1),
-            status.available_replicas.unwrap_or(0),
-        );
-        if available < needed || status.observed_generation != deployment.metadata.generation {
+        let pods @ Pods {
+            needed, available, ..
+        } = self.deployment.ok_or_else(missing)?;
+        if available < needed || !pods.is_status_current {
             return Err(format!(
                 "{needed} pods of the Deployment {name} are available (currently {available})"
             ));
         }
-        let selector: Selector = spec.selector.match_labels.clone().unwrap_or_default();
-        if selector.is_empty() || spec.selector.match_expressions.iter().flatten().next().is_some() {
+        if pods.selector.is_empty() {
             return Err(format!(
                 "the selector of the Deployment {name} has only matchLabels"
             ));
         }
-        let containers = spec.template.spec.iter().flat_map(|pod| &pod.containers);
-        let declared: Vec<_> = containers
-            .flat_map(|container| container.ports.iter().flatten())
-            .collect();
-        let is_declared = |port: &&ServicePort| {
-            declared
-                .iter()
-                .any(|found| found.container_port == number(port.container))
-        };
+        let is_declared = |port: &ServicePort| pods.ports.contains(&number(port.container));
         if let Some(missing) = ports.iter().find(|port| !is_declared(port)) {
             return Err(format!(
                 "the Deployment {name} has the containerPort {}",
@@ -285,7 +305,7 @@ impl Situation<'_> {
         Ok(Wanted {
             target: ServiceTarget::Deployment,
             switched_at: None,
-            selector,
+            selector: pods.selector.clone(),
             ports: ports.collect(),
             is_owned: false,
         })

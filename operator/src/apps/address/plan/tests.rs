@@ -16,7 +16,7 @@ struct World {
 impl World {
     fn new() -> Self {
         let object = |kind, spec: Value| {
-            let metadata = json!({"name": "web", "namespace": "shop"});
+            let metadata = json!({"name": "web", "namespace": "shop", "uid": "1"});
             json!({"apiVersion": "mesoscloud.io/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec})
         };
         let app =
@@ -39,19 +39,11 @@ impl World {
             app,
             proxy,
             live,
-            deployment,
+            deployment: deployment.cloned().map(Pods::from).as_ref(),
             now,
         });
         if let Some(wanted) = plan.service {
-            let switched_at = wanted.switched_at.map(|at| at.to_string()).unwrap_or_default();
-            let annotations =
-                json!({"mesoscloud.io/target": wanted.target, "mesoscloud.io/switched-at": switched_at});
-            let owner = wanted
-                .is_owned
-                .then(|| json!({"apiVersion": "v1", "kind": "", "name": "", "uid": ""}));
-            let metadata = json!({"annotations": annotations, "ownerReferences": Vec::from_iter(owner)});
-            let spec = json!({"selector": wanted.selector, "ports": wanted.ports});
-            self.live = from_value(json!({"metadata": metadata, "spec": spec})).unwrap();
+            self.live = from_value(wanted.manifest(cloud, Some(app))).unwrap();
         }
         let leads = self.live.as_ref().map(Wanted::of).map(|live| {
             let (to, owned) = (

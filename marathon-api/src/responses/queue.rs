@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use serde::Deserialize;
 
-use crate::runtime::beginning::Beginning;
+use crate::beginning::Beginning;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -78,6 +78,8 @@ struct Rejection {
 }
 
 impl Queue {
+    pub const PATH: &str = "/v2/queue";
+
     /// The id of each waiting app, and the reason.
     pub fn reasons(&self) -> impl Iterator<Item = (&str, String)> {
         let waiting = self.queue.iter();

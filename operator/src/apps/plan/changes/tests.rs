@@ -22,7 +22,7 @@ fn app(name: &str, created: u32, spec: Value) -> Arc<MarathonApp> {
 
 fn running(id: &str, version: &str, deployments: Value) -> (String, RunningApp) {
     let shown = json!({"id": id, "version": version, "deployments": deployments});
-    (id.to_owned(), serde_json::from_value(shown).unwrap())
+    (id.to_owned(), shown.into())
 }
 
 /// The record after this generation of MarathonApp `shop` was sent.
@@ -68,7 +68,7 @@ fn an_app_becomes_what_its_marathon_app_says() {
             running: there.into_iter().collect(),
             ..Observed::default()
         };
-        let plan = plan(&observed);
+        let plan = changes(&observed);
         assert_eq!(name(&plan.decisions["shop"]), expected, "{what}, {drift}");
     }
 }
@@ -81,10 +81,10 @@ fn an_app_that_marathon_has_created_without_a_port_is_neither_sent_again_nor_dri
         let observed = Observed {
             declared: vec![app("shop", 0, json!({"drift": drift}))],
             record: sent(2),
-            running: [("/shop".to_owned(), serde_json::from_value(shown.clone()).unwrap())].into(),
+            running: [("/shop".to_owned(), shown.clone().into())].into(),
             ..Observed::default()
         };
-        assert_eq!(name(&plan(&observed).decisions["shop"]), "applied", "{drift}");
+        assert_eq!(name(&changes(&observed).decisions["shop"]), "applied", "{drift}");
     }
 }
 
@@ -103,7 +103,7 @@ fn name(decision: &Decision) -> &'static str {
 
 #[test]
 fn apps_that_an_earlier_operator_has_recorded_stay_with_their_marathon_apps() {
-    let stored = include_str!("../../../tests/apiserver/stored-1897a50.json");
+    let stored = include_str!("../../../../tests/apiserver/stored-1897a50.json");
     let (mut declared, mut record) = (Vec::new(), Record::new());
     for mut object in serde_json::from_str::<Vec<Value>>(stored).unwrap() {
         if object["kind"] == "MarathonApp" {
@@ -116,7 +116,7 @@ fn apps_that_an_earlier_operator_has_recorded_stay_with_their_marathon_apps() {
     let there = record
         .iter()
         .map(|(id, sent)| running(id, &sent.versions[0], json!([])));
-    let plan = plan(&Observed {
+    let plan = changes(&Observed {
         running: there.collect(),
         record: record.clone(),
         declared,
@@ -165,10 +165,10 @@ fn an_app_keeps_its_variables_until_new_ones_are_known() {
             declared: vec![app("shop", 0, spec)],
             config: content.into_iter().collect(),
             record,
-            running: [("/shop".to_owned(), serde_json::from_value(there).unwrap())].into(),
+            running: [("/shop".to_owned(), there.into())].into(),
             ..Observed::default()
         };
-        let plan = plan(&observed);
+        let plan = changes(&observed);
         assert_eq!(name(&plan.decisions["shop"]), expected, "{what}");
         if let Decision::Apply { .. } = &plan.decisions["shop"] {
             let definition = sent_definition(&observed.declared[0], &observed);
@@ -190,7 +190,7 @@ fn a_deployment_of_several_apps_is_not_cancelled() {
             .into(),
         ..Observed::default()
     };
-    assert_eq!(name(&plan(&observed).decisions["shop"]), "Deploying");
+    assert_eq!(name(&changes(&observed).decisions["shop"]), "Deploying");
 }
 
 #[test]
@@ -215,7 +215,7 @@ fn an_app_is_deleted_with_its_marathon_app_unless_that_says_otherwise() {
             running: there.into_iter().collect(),
             ..Observed::default()
         };
-        let plan = plan(&observed);
+        let plan = changes(&observed);
         let recorded = plan.record.get("/shop").map(|sent| sent.ends_with_it);
         assert_eq!(recorded, ends_with_it, "{what}");
         assert_eq!(!plan.deletions.is_empty(), is_deleted, "{what}");
@@ -242,7 +242,7 @@ fn the_app_of_a_marathon_app_that_is_not_read_stays() {
             running: [running("/shop", OURS, json!([]))].into(),
             ..Observed::default()
         };
-        let plan = plan(&observed);
+        let plan = changes(&observed);
         assert_eq!((plan.deletions.is_empty(), plan.record), (stays, sent(2)));
     }
 }
@@ -255,7 +255,7 @@ fn only_an_accepted_app_is_deleted_with_its_marathon_app() {
         running: [running("/shop", OURS, json!([]))].into(),
         ..Observed::default()
     };
-    let planned = plan(&observed).record;
+    let planned = changes(&observed).record;
     assert!(!planned["/shop"].ends_with_it);
     let (mut refused, mut accepted) = (planned.clone(), planned);
     note_unchanged(&mut refused, &observed, "/shop");
@@ -282,7 +282,7 @@ fn a_refused_app_is_sent_again_when_something_has_changed() {
     observed.refusals = [("/shop".to_owned(), refusal)].into();
     // The number of its tasks changes.
     observed.running = [running("/shop", OURS, json!([{"id": "x"}]))].into();
-    let plan_now = plan(&observed);
+    let plan_now = changes(&observed);
     assert_eq!(name(&plan_now.decisions["shop"]), "RefusedByMarathon");
     assert_eq!(plan_now.record, observed.record, "nothing has to be written");
 
@@ -294,7 +294,7 @@ fn a_refused_app_is_sent_again_when_something_has_changed() {
     with_other.running.extend([other_app]);
     with_newer.declared = vec![Arc::new(newer)];
     for observed in [with_other, with_newer] {
-        assert_eq!(name(&plan(&observed).decisions["shop"]), "apply");
+        assert_eq!(name(&changes(&observed).decisions["shop"]), "apply");
     }
 }
 
@@ -308,14 +308,14 @@ fn the_older_of_two_marathon_apps_has_the_app() {
     // At first the older one may be about to be deleted.
     for (time, waits) in [("00:00:03", true), ("00:00:31", true), ("00:00:32", false)] {
         observed.now = format!("2026-01-01T{time}Z").parse().unwrap();
-        let message = match &plan(&observed).decisions["newer"] {
+        let message = match &changes(&observed).decisions["newer"] {
             Decision::Claimed(Outcome::Waiting(_, message)) if waits => message.clone(),
             Decision::Claimed(Outcome::Refused(_, message)) if !waits => message.clone(),
             decision => panic!("{time}: {decision:?}"),
         };
         assert!(message.starts_with("MarathonApp older, "), "{message}");
     }
-    let plan = plan(&observed);
+    let plan = changes(&observed);
     assert!(matches!(plan.decisions["older"], Decision::Apply { .. }));
     assert_eq!(plan.record["/shop"].by, "older");
 }
@@ -329,7 +329,7 @@ fn the_definition_that_a_restore_brings_back_is_corrected() {
         running: [running("/shop", OURS, json!([]))].into(),
         ..Observed::default()
     };
-    let mut record = plan(&observed).record;
+    let mut record = changes(&observed).record;
     note_accepted(&mut record, &observed, &shop, LATER.to_owned());
     observed.record = record;
     for (version, expected) in [
@@ -337,7 +337,7 @@ fn the_definition_that_a_restore_brings_back_is_corrected() {
         (OURS, Decision::Apply { forced: false }),
     ] {
         observed.running = [running("/shop", version, json!([]))].into();
-        let planned = plan(&observed);
+        let planned = changes(&observed);
         assert_eq!(planned.decisions["shop"], expected, "{version}");
         observed.record = planned.record;
     }

@@ -1,4 +1,4 @@
-//! Reads single fields of the few protobuf messages that a takeover looks at.
+//! Reads single fields of protobuf messages.
 
 /// The fields of a message, in their order.
 #[derive(Debug, Default)]
@@ -47,19 +47,23 @@ impl<'a> Message<'a> {
         })
     }
 
+    /// The values of a repeated string.
     pub fn texts(&self, number: u64) -> impl Iterator<Item = String> {
         self.slices(number)
             .map(|text| String::from_utf8_lossy(text).into_owned())
     }
 
+    /// The value of a number.
     pub fn number(&self, number: u64) -> Option<u64> {
         self.numbers(number).last()
     }
 
+    /// The value of a string.
     pub fn text(&self, number: u64) -> Option<String> {
         self.texts(number).last()
     }
 
+    /// A nested message.
     pub fn message(&self, number: u64) -> Option<Self> {
         Self::parse(self.slices(number).last()?)
     }
@@ -80,7 +84,7 @@ fn varint(bytes: &mut &[u8]) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::admission::FENCE;
+    use crate::stored::original::FENCE;
 
     #[test]
     fn fields_are_found_by_their_numbers() {

@@ -1,12 +1,13 @@
 //! Why Marathon refuses a request, in words that help.
 
-use reqwest::StatusCode;
+use std::fmt::Display;
+
 use serde::Deserialize;
 
-use crate::runtime::beginning::Beginning;
+use crate::beginning::Beginning;
 
 /// Marathon's reason for refusing a request, with the invalid fields.
-pub fn explain_refusal(status: StatusCode, body: &[u8]) -> String {
+pub fn explain_refusal(status: impl Display, body: &[u8]) -> String {
     #[derive(Default, Deserialize)]
     #[serde(default)]
     struct Refusal {
@@ -27,6 +28,11 @@ pub fn explain_refusal(status: StatusCode, body: &[u8]) -> String {
         (message, []) => message.to_owned(),
         (message, details) => format!("{message}: {}", details.join("; ")),
     }
+}
+
+/// Whether the message of a response with status 403 only means that too many deployments are running.
+pub fn is_deployment_limit(message: &str) -> bool {
+    message.contains("running deployments")
 }
 
 /// Adds to a refusal of the app `id` what it leaves out: which id is taken, and what can be done.
@@ -60,7 +66,7 @@ mod tests {
             (locked.to_string(), "App is locked"),
             ("<html>".to_owned(), "it returned 422 Unprocessable Entity"),
         ] {
-            let explained = explain_refusal(StatusCode::UNPROCESSABLE_ENTITY, body.as_bytes());
+            let explained = explain_refusal("422 Unprocessable Entity", body.as_bytes());
             assert_eq!(explained, expected);
         }
     }
