@@ -28,21 +28,23 @@ use super::proxy::{own_proxy, proxy};
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Time to print what a lost connection has brought.
 const LAST_WORDS: Duration = Duration::from_secs(1);
+/// Separates the options of [`Selection`] from a command's own in its help.
+const HEADING: &str = "Global options";
 
 /// Selects a cloud, with the same options as kubectl.
 #[derive(Clone, Debug, Args)]
 pub struct Selection {
     /// Namespace of the cloud. Default: the namespace of the context.
-    #[arg(short, long, global = true)]
+    #[arg(short, long, global = true, help_heading = HEADING)]
     pub namespace: Option<String>,
     /// The kubeconfig context to use. Default: the current one.
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = HEADING)]
     pub context: Option<String>,
     /// The kubeconfig. Default: the files in KUBECONFIG, or else ~/.kube/config.
-    #[arg(long, global = true, value_name = "FILE")]
+    #[arg(long, global = true, help_heading = HEADING, value_name = "FILE")]
     pub kubeconfig: Option<PathBuf>,
     /// Name of the cloud. Not needed if the namespace has only one.
-    #[arg(short, long, global = true)]
+    #[arg(short, long, global = true, help_heading = HEADING)]
     pub cloud: Option<String>,
 }
 

@@ -6,6 +6,7 @@ use mesoscloud_common::app::compatibility::Incompatibility;
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_crds::spec::MesosCloudSpec;
 
+use crate::cluster::conditions::is_problem;
 use crate::inspect::finding::Finding;
 use crate::marathon::apps::App;
 
@@ -16,13 +17,19 @@ const MAX_NAMED_APPS: usize = 10;
 pub fn check(spec: &MesosCloudSpec, declared: &[MarathonApp], in_marathon: &[App]) -> Vec<Finding> {
     let shown = in_marathon
         .iter()
-        .filter_map(|app| Some((app.id().to_owned(), app.shown.as_object()?)));
+        .filter_map(|app| Some((app.id().to_owned(), (app.shown.as_object()?, None))));
     let definitions: BTreeMap<_, _> = shown
-        .chain(declared.iter().map(|app| (app.app_id(), &app.spec.app)))
+        .chain(
+            declared
+                .iter()
+                .map(|app| (app.app_id(), (&app.spec.app, Some(app)))),
+        )
         .collect();
     let mut affected = BTreeMap::<_, Vec<_>>::new();
-    for (id, definition) in definitions {
-        if let Some(found) = Incompatibility::of(definition, spec) {
+    for (id, (definition, declared)) in definitions {
+        if let Some(found) = Incompatibility::of(definition, spec)
+            && !declared.is_some_and(|app| is_reported(app, &found.problem))
+        {
             affected
                 .entry((found.problem, found.remedy))
                 .or_default()
@@ -37,6 +44,12 @@ pub fn check(spec: &MesosCloudSpec, declared: &[MarathonApp], in_marathon: &[App
         Finding::Doubt(format!("{}: {problem}", ids.join(", ")), remedy)
     });
     findings.collect()
+}
+
+/// Whether the app is already listed with this problem, among those that are not ready.
+fn is_reported(app: &MarathonApp, problem: &str) -> bool {
+    let mut conditions = app.status.iter().flat_map(|status| &status.conditions);
+    conditions.any(|it| it.type_ == "Ready" && is_problem(it) && it.message.contains(problem))
 }
 
 #[cfg(test)]

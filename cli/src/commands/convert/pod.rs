@@ -31,23 +31,26 @@ pub fn read(mut definition: Value) -> serde_json::Result<Workload> {
     let variables: BTreeMap<_, _> = pod.endpoints().zip(numbers).flat_map(variables).collect();
     let mut next = 0;
     let containers = pod.containers.iter().map(|container| {
+        if container.image.kind == "APPC" {
+            return Err(Error::custom("Kubernetes runs no APPC image: use a Docker image"));
+        }
         let first = next;
         next += container.endpoints.len();
         let name = container.name.clone().unwrap_or_else(|| "app".to_owned());
         let mut variables = variables.clone();
         variables.insert("MARATHON_CONTAINER_ID".to_owned(), name.clone());
-        Container {
+        Ok(Container {
             name,
             app: own_settings(&pod, container),
-            mounts: mounts(&pod, container),
+            mounts: mounts(&pod, container)?,
             overrides_entrypoint: container.exec.override_entrypoint,
             ports: first..next,
             variables,
             ..Container::default()
-        }
+        })
     });
     Ok(Workload {
-        containers: containers.collect(),
+        containers: containers.collect::<Result<_, _>>()?,
         app,
         ports,
         declared_ports: fields.declared().collect(),
@@ -74,7 +77,7 @@ fn common_settings(pod: &Pod) -> serde_json::Result<App> {
         upgrade_strategy: scheduling.upgrade.clone(),
         unreachable_strategy: scheduling.unreachable_strategy.clone(),
         container: Some(model::Container {
-            port_mappings: Some(pod.endpoints().map(mapping).collect()),
+            port_mappings: Some(pod.endpoints().map(mapping).collect::<Result<_, _>>()?),
             ..model::Container::default()
         }),
         ..App::default()
@@ -90,23 +93,33 @@ fn variables((endpoint, port): (&Endpoint, u64)) -> impl Iterator<Item = (String
     kinds.map(move |kind| (format!("{kind}_{name}"), port.to_string()))
 }
 
-fn mapping(endpoint: &Endpoint) -> PortMapping {
-    // An endpoint can also name protocols on top of TCP, such as HTTP.
-    let is_udp = |protocol: &String| protocol.eq_ignore_ascii_case("udp");
-    let protocol = match &endpoint.protocol[..] {
-        all if !all.iter().any(is_udp) => PortProtocol::Tcp,
-        all if all.iter().all(is_udp) => PortProtocol::Udp,
-        [first, ..] if is_udp(first) => PortProtocol::UdpTcp,
+fn protocol(endpoint: &Endpoint) -> serde_json::Result<PortProtocol> {
+    let names = endpoint.protocol.iter().flat_map(|names| names.split(','));
+    let is_udp = names.map(|name| match name.trim().to_lowercase().as_str() {
+        "udp" => Ok(true),
+        // An endpoint can also name protocols on top of TCP.
+        "tcp" | "tls" | "http" | "https" | "http2" | "grpc" | "ws" | "wss" => Ok(false),
+        _ => Err(Error::custom(format!(
+            "an endpoint has the unknown protocol {name:?}: write tcp or udp"
+        ))),
+    });
+    Ok(match &is_udp.collect::<Result<Vec<_>, _>>()?[..] {
+        all if !all.contains(&true) => PortProtocol::Tcp,
+        all if !all.contains(&false) => PortProtocol::Udp,
+        [true, ..] => PortProtocol::UdpTcp,
         _ => PortProtocol::TcpUdp,
-    };
-    PortMapping {
+    })
+}
+
+fn mapping(endpoint: &Endpoint) -> serde_json::Result<PortMapping> {
+    Ok(PortMapping {
         container_port: endpoint.container_port.or(endpoint.host_port).unwrap_or(0),
         host_port: endpoint.host_port,
-        protocol,
+        protocol: protocol(endpoint)?,
         name: endpoint.name.clone(),
         labels: endpoint.labels.clone(),
         ..PortMapping::default()
-    }
+    })
 }
 
 /// What concerns only one container, as an app.
@@ -146,10 +159,16 @@ fn own_settings(pod: &Pod, container: &PodContainer) -> App {
     }
 }
 
-fn mounts(pod: &Pod, container: &PodContainer) -> Vec<Mount> {
+fn mounts(pod: &Pod, container: &PodContainer) -> serde_json::Result<Vec<Mount>> {
     let mounts = container.volume_mounts.iter().map(|mount| {
         let source = pod.volumes.iter().find(|volume| volume.name == mount.name);
-        let source = source.cloned().unwrap_or_default();
+        let missing = || {
+            Error::custom(format!(
+                "the volume {:?} is mounted: add it to volumes",
+                mount.name
+            ))
+        };
+        let source = source.cloned().ok_or_else(missing)?;
         let volume = Volume {
             container_path: mount.mount_path.clone(),
             host_path: source.host,
@@ -161,11 +180,11 @@ fn mounts(pod: &Pod, container: &PodContainer) -> Vec<Mount> {
                 VolumeMode::Rw
             }),
         };
-        Mount {
+        Ok(Mount {
             name: mount.name.clone(),
             volume,
             external: None,
-        }
+        })
     });
     mounts.collect()
 }

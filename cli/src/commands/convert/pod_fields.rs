@@ -103,6 +103,7 @@ pub struct Command {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Image {
+    pub kind: String,
     pub id: String,
     pub force_pull: bool,
     pub pull_config: Option<SecretRef>,

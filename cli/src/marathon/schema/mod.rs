@@ -1,7 +1,7 @@
 //! Reads apps and pods as people write them. The fields of an app, and what they contain, are those of `marathon-api`.
 
 pub mod fields;
-mod notation;
+pub mod notation;
 mod others;
 
 use mesoscloud_marathon_api::constraint::Constraint;

@@ -2,11 +2,24 @@
 
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_marathon_api::id::resolve;
+use mesoscloud_marathon_api::schema::Kind::{self, Bool, List, Object};
 use serde_json::{Value, json};
 
 use crate::marathon::apps::App;
 use crate::marathon::schema;
 use crate::output::json::{fields, remove_null};
+
+const OWNER: Kind = Object(&[], &[("controller", Bool), ("blockOwnerDeletion", Bool)]);
+const REFERENCE: Kind = Object(&[], &[("optional", Bool)]);
+const SOURCE: Kind = Object(&[], &[("configMapRef", REFERENCE), ("secretRef", REFERENCE)]);
+/// The booleans outside `spec.app`. The parser leaves `True` and `yes` as text, which kubectl accepts as booleans.
+const BOOLEANS: Kind = Object(
+    &[],
+    &[
+        ("metadata", Object(&[], &[("ownerReferences", List(&OWNER))])),
+        ("spec", Object(&[], &[("configFrom", List(&SOURCE))])),
+    ],
+);
 
 /// What a command does with the MarathonApps in files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +48,7 @@ pub fn read(mut manifest: Value) -> Result<App, String> {
     schema::read(app).map_err(|error| invalid(format!("spec.app.{error}")))?;
     app["id"] = json!(resolve("/", app["id"].as_str().unwrap_or_default()));
     let shown = app.clone();
+    schema::notation::read("", &BOOLEANS, &mut manifest).map_err(invalid)?;
     let declared: MarathonApp =
         serde_path_to_error::deserialize(&manifest).map_err(|error| invalid(error.to_string()))?;
     if let Some(field) = unknown_field("spec", &manifest["spec"], &json!(declared.spec)) {
