@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::api::{
-    ApiResource, DeleteParams, DynamicObject, ListParams, LogParams, Patch, PatchParams, PostParams,
-};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, ListParams, LogParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_crds::status::{Endpoint, Leader, MesosCloudStatus};
+use mesoscloud_support::objects::patch_object;
 use serde_json::{Value, json};
 
 use crate::cluster::ignore_not_found;
@@ -71,9 +70,7 @@ impl Cloud {
 
     /// Changes its spec by a merge patch.
     pub async fn patch_spec(&self, spec: &Value) -> Result<(), kube::Error> {
-        let patch = Patch::Merge(json!({"spec": spec}));
-        self.api()
-            .patch(&self.name, &PatchParams::default(), &patch)
+        patch_object(&self.api(), &self.name, json!({"spec": spec}))
             .await
             .map(drop)
     }

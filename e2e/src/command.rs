@@ -1,9 +1,9 @@
 //! Runs programs of the machine, such as docker. Only tests of the user interface run kubectl.
 
-use std::path::Path;
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
+use mesoscloud_support::testbed::remove_package_variables;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
@@ -31,14 +31,7 @@ pub async fn run(program: &str, arguments: &[&str], input: &str) -> Result<Strin
 pub async fn output(program: &str, arguments: &[&str], input: &str) -> Result<Output> {
     let what = format!("{program} {}", arguments.join(" "));
     let mut command = Command::new(program);
-    // By these, `cargo test` describes this package. If the program runs cargo, build scripts would take them for a change, and half of the
-    // dependencies would be compiled again.
-    for (name, _) in std::env::vars_os() {
-        let text = name.to_string_lossy();
-        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-            command.env_remove(&name);
-        }
-    }
+    remove_package_variables(command.as_std_mut());
     let mut child = command
         .args(arguments)
         .stdin(Stdio::piped())
@@ -69,7 +62,7 @@ pub async fn shell(environment: &[String], line: &str) -> Result<String> {
 
 /// Runs a script of `e2e/testbed`; returns what it prints.
 pub async fn testbed(script: &str, arguments: &[&str]) -> Result<String> {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("testbed").join(script);
+    let script = mesoscloud_support::testbed::script(script);
     let printed = run(&script.display().to_string(), arguments, "").await?;
     Ok(printed.trim().to_owned())
 }
@@ -78,4 +71,11 @@ pub async fn testbed(script: &str, arguments: &[&str]) -> Result<String> {
 pub async fn kubectl(arguments: &[&str], input: &str) -> Result<Output> {
     let arguments = [&["--context", CONTEXT], arguments].concat();
     output("kubectl", &arguments, input).await
+}
+
+/// Runs kubectl in a namespace, with arguments that contain no spaces. It has to succeed.
+pub async fn kubectl_in(namespace: &str, line: &str, input: &str) -> Result {
+    let mut arguments = vec!["--context", CONTEXT, "-n", namespace];
+    arguments.extend(line.split(' '));
+    run("kubectl", &arguments, input).await.map(drop)
 }

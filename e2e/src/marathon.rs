@@ -1,9 +1,9 @@
 //! Marathon's REST API.
 
+use mesoscloud_support::http::{get, request};
 use serde_json::{Value, json};
 
 use crate::cloud::MARATHON_NODE_PORT;
-use crate::http::{get, request};
 use crate::wait::eventually;
 use crate::{Cluster, Context as _, Fixture, MARATHON, Result};
 
@@ -73,19 +73,19 @@ impl Marathon {
     /// Creates an app.
     pub async fn post(&self, app: &Value) -> Result {
         let answer = request("POST", self.0, "/v2/apps", Some(app)).await?;
-        answer.expect(&[201]).map(drop)
+        Ok(answer.expect(&[201]).map(drop)?)
     }
 
     /// Deletes an app, unless it is gone already.
     pub async fn delete_app(&self, id: &str) -> Result {
         let answer = request("DELETE", self.0, &format!("/v2/apps{id}"), None).await?;
-        answer.expect(&[200, 404]).map(drop)
+        Ok(answer.expect(&[200, 404]).map(drop)?)
     }
 
     /// The tasks of an app.
     pub async fn tasks(&self, id: &str) -> Result<Vec<Task>> {
         let answer = get(self.0, &format!("/v2/apps{id}/tasks")).await?;
-        let body = answer.expect(&[200])?.json();
+        let body = answer.expect(&[200])?.json_or_null();
         let tasks = body["tasks"].as_array().context("no tasks")?;
         Ok(tasks.iter().map(Task::read).collect())
     }

@@ -1,13 +1,14 @@
 //! MarathonApps on the cluster.
 
 use kube::Api;
-use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use kube::api::DeleteParams;
 use mesoscloud_crds::{MarathonApp, MarathonAppStatus};
+use mesoscloud_support::http::request;
+use mesoscloud_support::objects::{create_object, patch_object};
 use serde_json::{Value, json};
 
 use crate::cloud::CONDITION_TIMEOUT;
 use crate::cluster::ignore_not_found;
-use crate::http::request;
 use crate::marathon::{SAMPLE_MARATHON, web_app};
 use crate::wait::wait_for_object;
 use crate::{Context as _, Fixture, MARATHON, Result, SAMPLE_NAME, SAMPLE_NAMESPACE, command, docker};
@@ -55,8 +56,7 @@ impl ServedApp {
             "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name},
             "spec": {"cloudRef": {"name": SAMPLE_NAME}, "service": {}, "app": app},
         });
-        api.create(&PostParams::default(), &serde_json::from_value(object)?)
-            .await?;
+        create_object(&api, object).await?;
         Ok(Self { name, id, api })
     }
 
@@ -68,8 +68,7 @@ impl ServedApp {
 
     /// Merges this into its spec.
     pub async fn patch_spec(&self, spec: Value) -> Result {
-        let patch = Patch::Merge(json!({"spec": spec}));
-        self.api.patch(self.name, &PatchParams::default(), &patch).await?;
+        patch_object(&self.api, self.name, json!({"spec": spec})).await?;
         Ok(())
     }
 

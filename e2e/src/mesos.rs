@@ -2,9 +2,9 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
+use mesoscloud_support::http::get;
 use serde_json::Value;
 
-use crate::http::get;
 use crate::marathon::Task;
 use crate::wait::eventually;
 use crate::{Cloud, Context as _, MESOS, Result};
@@ -13,7 +13,7 @@ use crate::{Cloud, Context as _, MESOS, Result};
 /// registers up to two seconds after it has found the master (src/scheduler/constants.hpp @ 0.28.1).
 pub async fn wait_for_framework(address: &str) -> Result<Value> {
     eventually("one framework is registered", async || {
-        let state = get(address, "/state").await?.json();
+        let state = get(address, "/state").await?.json_or_null();
         let known = state["frameworks"].as_array().map_or(0, Vec::len);
         Ok((known == 1).then_some(state).ok_or(format!("{known} frameworks")))
     })
@@ -22,7 +22,7 @@ pub async fn wait_for_framework(address: &str) -> Result<Value> {
 
 /// The active slaves of the sample cloud, as the leading master shows them.
 pub async fn active_slaves() -> Result<Vec<Value>> {
-    let state = get(MESOS, "/state").await?.json();
+    let state = get(MESOS, "/state").await?.json_or_null();
     let slaves = state["slaves"].as_array().context("the leader knows no slaves")?;
     Ok(slaves.iter().filter(|s| s["active"] == true).cloned().collect())
 }

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use crate::pod::{container_statuses, pod_address};
+use crate::pod::container_statuses;
 use crate::wait::eventually;
 use crate::{Context as _, Result, command};
 
@@ -80,18 +80,6 @@ async fn ctr(arguments: &[&str]) -> Result<String> {
     run(&[&["ctr", "-n", "k8s.io"], arguments].concat(), "").await
 }
 
-/// Runs a shell script on the node while every process of the pods' main containers is stopped. One command does all
-/// of it, so that on a slow machine, too, the pods are hardly stopped for longer than the script takes.
-pub async fn run_while_paused(pods: &[Pod], script: &str) -> Result {
-    let mut paused = Vec::new();
-    for pod in pods {
-        paused.extend(container_pids(&main_container_id(pod)?).await?);
-    }
-    let paused = paused.join(" ");
-    let script = format!("trap 'kill -CONT {paused}' EXIT; kill -STOP {paused} && {script}");
-    run(&["sh", "-c", &script], "").await.map(drop)
-}
-
 /// Runs a program in a container of a pod; returns its standard output.
 pub async fn exec_in_container(container: &str, arguments: &[&str]) -> Result<String> {
     let exec = ["task", "exec", "--exec-id", "e2e", container];
@@ -138,35 +126,6 @@ pub async fn pause_api_server(pause: bool) -> Result {
     run(&["pkill", signal, "-x", "kube-apiserver"], "")
         .await
         .map(drop)
-}
-
-/// Limits a container to little more memory than it uses, and uses up the rest, so that the kernel kills its programs.
-pub async fn exhaust_memory(container: &str) -> Result {
-    // cgroup v1 and v2 call it differently.
-    let script = r#"
-        for folder in $(find /sys/fs/cgroup -type d -name "*$0*"); do
-            for names in memory.usage_in_bytes:memory.limit_in_bytes memory.current:memory.max; do
-                used=$folder/${names%:*} limit=$folder/${names#*:}
-                [ -e "$limit" ] || continue
-                echo $(($(cat "$used") + 8 * 1024 * 1024)) > "$limit"
-                echo $$ > "$folder/cgroup.procs"
-                timeout -s KILL 3 tail /dev/zero || true
-                exit 0
-            done
-        done
-        exit 1"#;
-    run(&["bash", "-c", script, container], "").await.map(drop)
-}
-
-/// Drops the kubelet's probes of a port of a pod, or lets them through again.
-pub async fn block_kubelet_probes(pod: &Pod, port: i32, block: bool) -> Result {
-    let pid = container_pid(&container_id(pod, "guard")?).await?;
-    let script = "from=$(ip route get $0 | sed -n 's/.* src \\([^ ]*\\).*/\\1/p') && \
-        nsenter -t $1 -n iptables $2 INPUT -s $from -p tcp --dport $3 -j DROP";
-    let (address, port) = (pod_address(pod)?, port.to_string());
-    let action = if block { "-I" } else { "-D" };
-    let arguments = ["bash", "-c", script, &address, &pid, action, &port];
-    run(&arguments, "").await.map(drop)
 }
 
 /// Gives an image of the node another name.

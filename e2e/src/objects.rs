@@ -8,9 +8,10 @@ use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
-use kube::api::{ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, ListParams};
 use kube::discovery::{Discovery, Scope, verbs};
 use kube::{Api, ResourceExt as _};
+use mesoscloud_support::objects::patch_object;
 use serde_json::Value;
 
 use crate::wait::wait_for_object;
@@ -47,9 +48,7 @@ impl Object {
 
     /// Changes it by a merge patch; returns it as it is right after.
     pub async fn patch(&self, patch: &Value) -> Result<Self> {
-        let content = self
-            .api
-            .patch(&self.name(), &PatchParams::default(), &Patch::Merge(patch))
+        let content = patch_object(&self.api, &self.name(), patch)
             .await
             .context(self.title())?;
         Ok(Self {

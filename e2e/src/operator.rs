@@ -91,23 +91,18 @@ pub async fn image(cluster: &Cluster) -> Result<String> {
 
 /// Changes the image in its Deployment, and waits until that is rolled out.
 pub async fn set_image(cluster: &Cluster, image: &str) -> Result {
-    let containers = json!([{"name": "operator", "image": image}]);
-    patch_deployment(
-        cluster,
-        json!({"spec": {"template": {"spec": {"containers": containers}}}}),
-    )
-    .await
+    patch_container(cluster, json!({"name": "operator", "image": image})).await
 }
 
 /// Allows external estates in these networks, and waits until that is rolled out.
 pub async fn set_external_networks(cluster: &Cluster, networks: &str) -> Result {
     let env = json!([{"name": "MESOSCLOUD_EXTERNAL_NETWORKS", "value": networks}]);
-    let containers = json!([{"name": "operator", "env": env}]);
-    patch_deployment(
-        cluster,
-        json!({"spec": {"template": {"spec": {"containers": containers}}}}),
-    )
-    .await
+    patch_container(cluster, json!({"name": "operator", "env": env})).await
+}
+
+async fn patch_container(cluster: &Cluster, container: Value) -> Result {
+    let patch = json!({"spec": {"template": {"spec": {"containers": [container]}}}});
+    patch_deployment(cluster, patch).await
 }
 
 /// Waits until the leading pod runs this image.

@@ -225,7 +225,7 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
-    use serde::Deserialize as _;
+    use mesoscloud_support::manifests::{documents, snapshot};
     use serde::de::DeserializeOwned;
     use serde_json::{Value, json};
 
@@ -236,12 +236,8 @@ mod tests {
     }
 
     /// The objects of this kind in a YAML file.
-    fn of_kind(file: &Path, kind: &str) -> Vec<Value> {
-        let text = fs::read_to_string(file).unwrap();
-        let objects = serde_yaml_ng::Deserializer::from_str(&text);
-        let mut objects: Vec<_> = objects
-            .map(|object| Value::deserialize(object).unwrap())
-            .collect();
+    fn of_kind(manifest: &str, kind: &str) -> Vec<Value> {
+        let mut objects: Vec<Value> = documents(manifest);
         objects.retain(|object| object["kind"] == kind);
         objects
     }
@@ -250,9 +246,10 @@ mod tests {
     fn the_requests_are_those_of_the_pods_that_the_operator_creates() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         for sample in ["cluster.yaml", "cluster-pod-engine.yaml", "kind.yaml"] {
-            let cloud = of_kind(&root.join("manifests").join(sample), "MesosCloud").remove(0);
+            let manifest = fs::read_to_string(root.join("manifests").join(sample)).unwrap();
+            let cloud = of_kind(&manifest, "MesosCloud").remove(0);
             let spec: MesosCloudSpec = object(cloud["spec"].clone());
-            let rendered = root.join("operator/tests/contract/rendered").join(sample);
+            let rendered = snapshot(sample);
             let requested = |kind: &str| -> Size {
                 let workloads = of_kind(&rendered, kind).into_iter();
                 let requested = workloads.map(|workload| {

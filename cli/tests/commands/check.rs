@@ -4,7 +4,8 @@ use std::process::Output;
 
 use serde_json::json;
 
-use crate::api::Api;
+use crate::cluster::api::failure;
+use crate::cluster::objects::{CLOUDS, condition};
 use crate::cluster::{Cluster, Marathon};
 use crate::{printed, told};
 
@@ -23,7 +24,7 @@ async fn check_file(cluster: &Cluster, text: &str) -> Output {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
     let check = ["check", "-f", file.path().to_str().unwrap()];
-    cluster.command(&check).output().await.unwrap()
+    cluster.ask(&check).await
 }
 
 #[tokio::test]
@@ -46,7 +47,11 @@ async fn a_cluster_is_checked_for_the_cloud_in_a_file() {
                `kubectl mesos install` installs it\n";
     assert!(found.ends_with(end), "{found}");
     // Only a pod that the API server does not keep.
-    assert_eq!(cluster.changes(), ["POST /api/v1/namespaces/estate/pods"]);
+    let (changes, tried) = (
+        cluster.changes(),
+        "POST /api/v1/namespaces/estate/pods?&dryRun=All",
+    );
+    assert!(changes.len() == 1 && changes[0].starts_with(tried), "{changes:?}");
 
     let missing = check_file(&cluster, &CLOUD.replace("CLASS", "slow")).await;
     let found = String::from_utf8(missing.stdout.clone()).unwrap();
@@ -66,7 +71,7 @@ async fn a_cloud_is_checked_with_its_apps() {
     let text = "\u{1b}]0;taken over\u{7}\u{202e}";
     let app = json!({"id": format!("/{text}"), "instances": 2, "tasksRunning": 1});
     let cluster = Cluster::start(&Marathon::start(json!([app])).await, json!([])).await;
-    let output = cluster.command(&["check"]).output().await.unwrap();
+    let output = cluster.ask(&["check"]).await;
     let found = String::from_utf8(output.stdout.clone()).unwrap();
     for expected in [
         "\nMesosCloud cloud in namespace estate\n",
@@ -86,8 +91,14 @@ async fn a_cloud_is_checked_with_its_apps() {
 
 #[tokio::test]
 async fn without_a_namespace_the_cloud_is_looked_for_where_create_puts_it() {
-    let api = Api::start(json!({"version": {"major": "1", "minor": "35"}})).await;
-    let config = api.folder.path().join("config");
+    let undefined = |namespace| {
+        (
+            CLOUDS.replace("estate", namespace),
+            failure(404, "NotFound", "no definition"),
+        )
+    };
+    let api = Cluster::with(["default", "mesoscloud"].map(undefined).into()).await;
+    let config = api.file("config");
     std::fs::write(
         &config,
         std::fs::read_to_string(&config)
@@ -99,7 +110,26 @@ async fn without_a_namespace_the_cloud_is_looked_for_where_create_puts_it() {
         (&["check"][..], "mesoscloud"),
         (&["check", "-n", "default"], "default"),
     ] {
-        let found = String::from_utf8(api.command(arguments).output().await.unwrap().stdout).unwrap();
+        let found = String::from_utf8(api.ask(arguments).await.stdout).unwrap();
         assert!(found.contains(&format!("namespace {namespace} ")), "{found}");
+    }
+}
+
+#[tokio::test]
+async fn a_marathon_app_that_cannot_work_is_listed_once() {
+    let problem = "the slaves cannot run a container of type MESOS with an image";
+    let app = json!({"id": "/web", "container": {"type": "MESOS", "docker": {"image": "web:1"}}});
+    for ready in [
+        condition("Ready", "False", "ContainerNotSupported", problem),
+        condition("Ready", "True", "ContainerNotSupported", problem),
+        condition("Ready", "False", "Deploying", "0 of 1 instances"),
+    ] {
+        let declared = json!([{
+            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web", "namespace": "estate"},
+            "spec": {"cloudRef": {"name": "cloud"}, "app": app}, "status": {"conditions": [ready]},
+        }]);
+        let cluster = Cluster::start(&Marathon::start(json!([app])).await, declared).await;
+        let found = String::from_utf8(cluster.ask(&["check"]).await.stdout).unwrap();
+        assert_eq!(found.matches(problem).count(), 1, "{found}");
     }
 }

@@ -2,12 +2,12 @@
 
 use std::process::Command;
 
-use crate::cluster::command;
+use crate::cluster::run;
 use crate::printed;
 
 #[tokio::test]
 async fn the_script_for_bash_answers_kubectl() {
-    let script = printed(&command(&["completion", "bash"]).output().await.unwrap());
+    let script = printed(&run(&["completion", "bash"]).await);
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("kubectl_complete-mesos");
     std::fs::write(&program, &script).unwrap();
@@ -34,7 +34,7 @@ async fn the_script_for_bash_answers_kubectl() {
 #[tokio::test]
 async fn other_shells_get_scripts_of_their_own() {
     for (shell, beginning) in [("zsh", "#compdef kubectl-mesos"), ("fish", "# Print an optspec")] {
-        let script = printed(&command(&["completion", shell]).output().await.unwrap());
+        let script = printed(&run(&["completion", shell]).await);
         assert!(script.starts_with(beginning), "{script}");
     }
 }

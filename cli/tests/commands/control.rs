@@ -2,22 +2,18 @@
 
 use serde_json::{Value, json};
 
-use crate::api::Api;
+use crate::cluster::Cluster;
+use crate::cluster::objects::{CLOUDS, at, condition, mesos_cloud};
 use crate::{printed, told};
 
 /// An API server with a cloud that has these annotations, and is offered an update.
-async fn api(annotations: Value) -> Api {
+async fn api(annotations: Value) -> Cluster {
     let offer = "members and proxies were created by operator:1. To update them: kubectl annotate mesoscloud mesoscloud.io/update=operator:2; \
                  slaves were created by operator:1. To update them: kubectl annotate mesoscloud mesoscloud.io/update-slaves=operator:2";
-    let condition = json!({
-        "type": "UpdateAvailable", "status": "True", "reason": "MadeByAnotherOperator", "message": offer,
-        "lastTransitionTime": "2026-01-01T00:00:00Z",
-    });
-    let cloud = json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud",
-        "metadata": {"name": "cloud", "namespace": "estate", "annotations": annotations}, "spec": {}, "status": {"conditions": [condition]},
-    });
-    Api::start(json!({"mesosclouds": [cloud.clone()], "cloud": cloud})).await
+    let condition = condition("UpdateAvailable", "True", "MadeByAnotherOperator", offer);
+    let mut cloud = mesos_cloud("cloud", json!({}), json!({"conditions": [condition]}));
+    cloud["metadata"]["annotations"] = annotations;
+    Cluster::with(vec![at(CLOUDS, cloud)]).await
 }
 
 #[tokio::test]
@@ -60,7 +56,7 @@ async fn they_only_change_the_annotation_that_they_are_about() {
         ),
     ] {
         let api = api(annotations.clone()).await;
-        let output = api.command(arguments).output().await.unwrap();
+        let output = api.ask(arguments).await;
         assert_eq!(output.status.success(), !told.contains("restore"), "{output:?}");
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(said.contains(told), "{arguments:?}: {said}");
@@ -78,20 +74,13 @@ async fn they_only_change_the_annotation_that_they_are_about() {
 
 #[tokio::test]
 async fn nothing_to_approve_is_no_failure_unless_nobody_knows() {
-    let cloud = |status: Value| {
-        json!({"mesosclouds": [{
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": {"name": "cloud"}, "spec": {}, "status": status,
-        }]})
-    };
-    let condition = json!({
-        "type": "UpdateAvailable", "status": "False", "reason": "UpToDate", "message": "",
-        "lastTransitionTime": "2026-01-01T00:00:00Z",
-    });
-    let current = Api::start(cloud(json!({"conditions": [condition]}))).await;
-    let output = current.command(&["update"]).output().await.unwrap();
+    let cloud = |status| vec![at(CLOUDS, mesos_cloud("cloud", json!({}), status))];
+    let condition = condition("UpdateAvailable", "False", "UpToDate", "");
+    let current = Cluster::with(cloud(json!({"conditions": [condition]}))).await;
+    let output = current.ask(&["update"]).await;
     assert!(printed(&output).contains("nothing to update"));
-    let unknown = Api::start(cloud(json!({}))).await;
-    let output = unknown.command(&["update"]).output().await.unwrap();
+    let unknown = Cluster::with(cloud(json!({}))).await;
+    let output = unknown.ask(&["update"]).await;
     assert!(!output.status.success() && told(&output).contains("not known yet"));
     assert_eq!([current.changes(), unknown.changes()].concat(), [""; 0]);
 }

@@ -1,12 +1,13 @@
 //! `create`, at a cluster with one node.
 
-use serde::Deserialize as _;
+use mesoscloud_support::manifests::documents;
 use serde_json::{Value, json};
 
-use crate::api::Api;
+use crate::cluster::Cluster;
+use crate::cluster::objects::{CLASSES, CLOUDS, NODES, at, mesos_cloud};
 use crate::{printed, told};
 
-async fn api() -> Api {
+async fn api() -> Cluster {
     let node = json!({
         "metadata": {"name": "a", "labels": {"kubernetes.io/os": "linux"}},
         "status": {"allocatable": {"cpu": "4", "memory": "8Gi"}},
@@ -14,16 +15,12 @@ async fn api() -> Api {
     let class = json!({
         "metadata": {"name": "fast", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}, "provisioner": "disks",
     });
-    let cloud = json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": {"name": "taken", "namespace": "estate"}, "spec": {},
-    });
-    let version = json!({
-        "major": "1", "minor": "35", "gitVersion": "", "gitCommit": "", "gitTreeState": "", "buildDate": "", "goVersion": "",
-        "compiler": "", "platform": "",
-    });
-    Api::start(
-        json!({"version": version, "nodes": [node], "pods": [], "storageclasses": [class], "taken": cloud, "shared": {"metadata": {"name": "shared"}}}),
-    )
+    Cluster::with(vec![
+        at(NODES, node),
+        at(CLASSES, class),
+        at(CLOUDS, mesos_cloud("taken", json!({}), json!(null))),
+        at("/api/v1/namespaces", json!({"metadata": {"name": "shared"}})),
+    ])
     .await
 }
 
@@ -35,11 +32,8 @@ async fn a_cloud_is_printed_and_nothing_is_written() {
         (&["create", "blue", "-n", "shop"], "shop", "blue"),
         (&["create", "--cloud", "blue"], "estate", "blue"),
     ] {
-        let text = printed(&api.command(arguments).output().await.unwrap());
-        let objects = serde_yaml_ng::Deserializer::from_str(&text);
-        let objects: Vec<_> = objects
-            .map(|object| Value::deserialize(object).unwrap())
-            .collect();
+        let text = printed(&api.ask(arguments).await);
+        let objects: Vec<Value> = documents(&text);
         assert_eq!(objects.len(), 2, "{text}");
         let (of_namespace, cloud) = (&objects[0], &objects[1]);
         assert_eq!(of_namespace["metadata"]["name"], namespace);
@@ -51,14 +45,7 @@ async fn a_cloud_is_printed_and_nothing_is_written() {
 
 #[tokio::test]
 async fn a_namespace_that_exists_is_not_in_the_file_and_so_not_deleted_with_it() {
-    let text = printed(
-        &api()
-            .await
-            .command(&["create", "-n", "shared"])
-            .output()
-            .await
-            .unwrap(),
-    );
+    let text = printed(&api().await.ask(&["create", "-n", "shared"]).await);
     assert!(
         !text.contains("kind: Namespace") && text.contains("kubectl label namespace shared"),
         "{text}"
@@ -74,7 +61,7 @@ async fn a_name_has_to_be_valid_and_free() {
         (&["create", "../x"], "metadata.name must start with a letter"),
         (&["create", "-n", "a/b"], "a/b is not a valid namespace name"),
     ] {
-        let output = api.command(arguments).output().await.unwrap();
+        let output = api.ask(arguments).await;
         assert!(
             output.stdout.is_empty() && told(&output).contains(expected),
             "{output:?}"

@@ -33,7 +33,7 @@ async fn a_slave_only_leaves_while_no_app_lacks_an_instance() {
 #[tokio::test]
 async fn a_drained_node_is_named_with_the_way_back_before_its_slaves_leave() {
     let cluster = cluster(json!([{"id": "/web", "instances": 2, "tasksRunning": 2}])).await;
-    let drained = printed(&cluster.command(&["drain", "old"]).output().await.unwrap());
+    let drained = printed(&cluster.ask(&["drain", "old"]).await);
     let lines: Vec<_> = drained.lines().collect();
     assert!(lines[0].contains("`kubectl mesos drain old --undo`"), "{drained}");
     assert_eq!(lines[1..3], ["a has terminated", "b has terminated"]);
@@ -42,26 +42,23 @@ async fn a_drained_node_is_named_with_the_way_back_before_its_slaves_leave() {
 #[tokio::test]
 async fn a_cloud_without_marathon_is_named_and_does_not_stop_force() {
     let cluster = cluster(json!("none")).await;
-    let refused = cluster.command(&["drain", "old"]).output().await.unwrap();
+    let refused = cluster.ask(&["drain", "old"]).await;
     let error = told(&refused);
     assert!(
         error.contains("cloud cloud in estate") && error.contains("--force"),
         "{error}"
     );
     assert_eq!(cluster.changes(), [""; 0]);
-    let forced = cluster.command(&["drain", "old", "--force"]).output().await;
-    assert!(printed(&forced.unwrap()).contains("b has terminated"));
+    let forced = cluster.ask(&["drain", "old", "--force"]).await;
+    assert!(printed(&forced).contains("b has terminated"));
 }
 
 #[tokio::test]
 async fn it_is_never_limited_to_one_cloud() {
     let cluster = cluster(json!([])).await;
     for option in ["--cloud", "--namespace"] {
-        let refused = cluster
-            .command(&["drain", "old", option, "estate"])
-            .output()
-            .await;
-        let error = told(&refused.unwrap());
+        let refused = cluster.ask(&["drain", "old", option, "estate"]).await;
+        let error = told(&refused);
         assert!(error.contains("slaves of all clouds"), "{error}");
         assert_eq!(cluster.changes(), [""; 0]);
     }

@@ -2,7 +2,6 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod api;
 mod backup;
 mod check;
 mod cluster;
@@ -11,6 +10,7 @@ mod control;
 mod create;
 mod drain;
 mod files;
+mod install;
 mod logs;
 mod manifests;
 mod meaning;
@@ -22,10 +22,11 @@ mod targets;
 
 use std::process::Output;
 
-use serde::Deserialize as _;
+use mesoscloud_support::manifests::documents;
 use serde_json::{Value, json};
 
-use self::cluster::{Cluster, Marathon, command};
+use self::cluster::objects::condition;
+use self::cluster::{Cluster, Marathon, command, run};
 
 /// Each ends a line for YAML or for a terminal.
 const LINE_ENDS: [&str; 5] = ["\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"];
@@ -63,10 +64,10 @@ async fn no_text_of_an_app_becomes_an_object_of_its_own() {
                 &["MarathonApp"],
             ),
         ] {
-            let yaml = printed(&command(arguments).output().await.unwrap());
-            let objects = serde_yaml_ng::Deserializer::from_str(&yaml);
-            let kinds: Vec<_> = objects
-                .map(|object| Value::deserialize(object).unwrap()["kind"].clone())
+            let yaml = printed(&run(arguments).await);
+            let kinds: Vec<_> = documents::<Value>(&yaml)
+                .iter()
+                .map(|object| object["kind"].clone())
                 .filter(|kind| !kind.is_null())
                 .collect();
             assert_eq!(kinds, expected, "{end:?}: {yaml}");
@@ -81,9 +82,7 @@ async fn no_text_of_an_app_steers_the_terminal() {
         json!([{"id": format!("/{text}"), "tasks": [{"host": text, "ports": [1], "state": "TASK_RUNNING"}]}]),
     )
     .await;
-    let condition = json!({
-        "type": "Ready", "status": "False", "reason": "TaskFailed", "message": text, "lastTransitionTime": "2026-01-01T00:00:00Z",
-    });
+    let condition = condition("Ready", "False", "TaskFailed", text);
     let declared = json!([{
         "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web", "namespace": "estate"},
         "spec": {"cloudRef": {"name": "cloud"}, "app": {"id": "/web"}},
@@ -91,7 +90,7 @@ async fn no_text_of_an_app_steers_the_terminal() {
     }]);
     let cluster = Cluster::start(&marathon, declared).await;
     for (arguments, succeeds) in [(&["status"][..], true), (&["apps"], true), (&["convert"], false)] {
-        let output = cluster.command(arguments).output().await.unwrap();
+        let output = cluster.ask(arguments).await;
         assert_eq!(output.status.success(), succeeds, "{output:?}");
         let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(printed.contains("taken over"), "{arguments:?}: {printed:?}");
@@ -106,19 +105,13 @@ async fn an_id_is_no_other_part_of_a_url() {
     let cluster = Cluster::start(&marathon, json!([])).await;
     for id in ["web?force=true", "../../v2/groups", "web#", "/", "a//b", "WEB"] {
         for command in ["restart", "logs"] {
-            let output = cluster.command(&[command, id]).output().await.unwrap();
+            let output = cluster.ask(&[command, id]).await;
             let error = String::from_utf8(output.stderr).unwrap();
             assert!(error.contains("/shop/web"), "{command} {id}: {error}");
         }
     }
     assert_eq!(marathon.asked(), [[""; 5]; 0]);
-    printed(
-        &cluster
-            .command(&["restart", "/shop/web.v2/"])
-            .output()
-            .await
-            .unwrap(),
-    );
+    printed(&cluster.ask(&["restart", "/shop/web.v2/"]).await);
     let asked = marathon.asked();
     assert_eq!(asked.len(), 1);
     assert_eq!(asked[0][..2], ["POST", "/v2/apps/shop/web.v2/restart"]);
@@ -179,7 +172,7 @@ async fn passwords_go_into_secrets_unless_somebody_says_otherwise() {
     let export = ["export", "--cloud", "cloud", "--marathon", &address];
     let convert = ["convert", "--marathon", &address];
     for arguments in [&export[..], &convert] {
-        let both = printed(&command(arguments).output().await.unwrap());
+        let both = printed(&run(arguments).await);
         assert!(
             both.contains("kind: Secret") && both.contains("DB_PASSWORD: sesame"),
             "{both}"
@@ -236,7 +229,7 @@ async fn old_addresses_in_a_secret_are_named_without_their_value() {
         },
     }]);
     let cluster = Cluster::start(&Marathon::start(apps).await, declared).await;
-    let converted = printed(&cluster.command(&["convert"]).output().await.unwrap());
+    let converted = printed(&cluster.ask(&["convert"]).await);
     let remark = "# - DB_URL: db.shop.marathon.mesos:5432 does not exist on Kubernetes: /shop/db is now at shop-db:5432; the value comes from \
                   a Secret or ConfigMap";
     assert!(
@@ -291,21 +284,21 @@ async fn pods_are_converted_and_otherwise_named() {
         json!([{"id": "/shop/db", "instances": [], "spec": {"id": "/shop/db", "containers": [container]}}]);
     let marathon = Marathon::start_with_pods(apps, pods).await;
     let cluster = Cluster::start(&marathon, json!([])).await;
-    let all = cluster.command(&["export"]).output().await.unwrap();
+    let all = cluster.ask(&["export"]).await;
     let (named, apps) = (told(&all), printed(&all));
     assert_eq!(named.matches("/shop/db is a pod").count(), 1, "{named}");
     assert!(
         named.contains("/v2/pods") && apps.contains("name: web\n"),
         "{named}{apps}"
     );
-    let all = printed(&cluster.command(&["convert"]).output().await.unwrap());
+    let all = printed(&cluster.ask(&["convert"]).await);
     assert!(
         all.contains("name: web\n") && all.contains("image: \"db:1\""),
         "{all}"
     );
 
     for command in ["export", "convert"] {
-        let one = cluster.command(&[command, "/shop/web/"]).output().await.unwrap();
+        let one = cluster.ask(&[command, "/shop/web/"]).await;
         let (named, app) = (told(&one), printed(&one));
         assert!(!named.contains("pod"), "{named}");
         assert!(
@@ -313,11 +306,7 @@ async fn pods_are_converted_and_otherwise_named() {
             "{app}"
         );
     }
-    let unknown = cluster
-        .command(&["export", "/web", "/shop"])
-        .output()
-        .await
-        .unwrap();
+    let unknown = cluster.ask(&["export", "/web", "/shop"]).await;
     assert!(unknown.stdout.is_empty() && !unknown.status.success());
     assert_eq!(told(&unknown), "error: there is no app /shop\n");
 }
@@ -329,10 +318,7 @@ async fn files_become_marathon_apps() {
     let file = folder.path().join("farm.json");
     std::fs::write(&file, group.to_string()).unwrap();
     let path = file.to_str().unwrap();
-    let output = command(&["export", "--cloud", "cloud", "--from", path])
-        .output()
-        .await
-        .unwrap();
+    let output = run(&["export", "--cloud", "cloud", "--from", path]).await;
     let apps = printed(&output);
     let (comment, app) = apps.split_once("---\n").unwrap();
     assert!(comment.starts_with("# /farm/cow: the variable PIN"), "{comment}");
@@ -341,14 +327,45 @@ async fn files_become_marathon_apps() {
     assert!(told(&output).contains("comments"), "{output:?}");
 
     std::fs::write(&file, "{\n\"id\" \"cow\"}").unwrap();
-    let output = command(&["export", "--cloud", "cloud", "--from", path])
-        .output()
-        .await
-        .unwrap();
+    let output = run(&["export", "--cloud", "cloud", "--from", path]).await;
     assert!(output.stdout.is_empty() && !output.status.success());
     let error = told(&output);
     assert!(
         error.starts_with(&format!("error: {path}, line 2: ")) && error.lines().count() == 1,
         "{error}"
     );
+}
+
+#[tokio::test]
+async fn what_is_unknown_in_a_pod_is_not_guessed() {
+    let endpoint =
+        |protocol: &[&str]| json!({"endpoints": [{"name": "e", "containerPort": 5, "protocol": protocol}]});
+    for (change, expected) in [
+        (endpoint(&[]), Ok("TCP")),
+        (endpoint(&["tcp", "HTTP"]), Ok("TCP")),
+        (endpoint(&[" UDP"]), Ok("UDP")),
+        (endpoint(&["udp,tcp"]), Ok("UDP TCP")),
+        (endpoint(&["sctp"]), Err("protocol \"sctp\"")),
+        (endpoint(&["udp", "upd"]), Err("protocol \"upd\"")),
+        (json!({"image": {"kind": "APPC"}}), Err("APPC")),
+        (json!({"volumeMounts": [{"name": "x"}]}), Err("volume \"x\"")),
+    ] {
+        let mut container = json!({"name": "c", "image": {"id": "db:1"}});
+        cluster::api::merge(&mut container, change);
+        let pod = json!({"id": "/db", "containers": [container]});
+        let folder = files::folder(&[("db.json", &pod.to_string())]);
+        let output = run(&["convert", "--from", folder.path().to_str().unwrap()]).await;
+        match expected {
+            Ok(protocols) => {
+                let service: Value = documents(&printed(&output)).pop().unwrap();
+                let ports = service["spec"]["ports"].as_array().unwrap().iter();
+                let found: Vec<_> = ports.filter_map(|port| port["protocol"].as_str()).collect();
+                assert_eq!(found.join(" "), protocols, "{pod}");
+            }
+            Err(words) => assert!(
+                !output.status.success() && told(&output).contains(words),
+                "{output:?}"
+            ),
+        }
+    }
 }

@@ -1,18 +1,11 @@
 //! `convert` and `export` with MarathonApps, in files and in a cluster, and with their Services.
 
-use serde::Deserialize as _;
+use mesoscloud_support::manifests::documents;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Marathon, command};
 use crate::files::{CONVERT, EXPORT, check, folder};
 use crate::printed;
-
-fn objects(yaml: &str) -> Vec<Value> {
-    let documents = serde_yaml_ng::Deserializer::from_str(yaml);
-    documents
-        .map(|document| Value::deserialize(document).unwrap())
-        .collect()
-}
 
 /// An app whose only port has this service port and protocol.
 fn app(id: &str, service_port: u16, protocol: &str) -> Value {
@@ -41,8 +34,8 @@ async fn convert_prints_a_service_unless_that_of_the_marathon_app_leads_to_marat
     ] {
         let marathon = Marathon::start(json!([app("/web", 10007, "tcp")])).await;
         let cluster = Cluster::start(&marathon, json!([manifest("web", &service, reason)])).await;
-        let yaml = printed(&cluster.command(&["convert"]).output().await.unwrap());
-        let found = objects(&yaml)
+        let yaml = printed(&cluster.ask(&["convert"]).await);
+        let found = documents::<Value>(&yaml)
             .into_iter()
             .find(|object| object["kind"] == "Service");
         let port = found.and_then(|service| service["spec"]["ports"][0]["port"].as_u64());
@@ -75,8 +68,8 @@ async fn export_asks_for_a_service_if_an_app_has_a_tcp_port_and_keeps_the_choice
         manifest("private", &json!(null), "Routed")
     ]);
     let cluster = Cluster::start(&marathon, declared).await;
-    let yaml = printed(&cluster.command(&["export"]).output().await.unwrap());
-    let services: Value = objects(&yaml)
+    let yaml = printed(&cluster.ask(&["export"]).await);
+    let services: Value = documents::<Value>(&yaml)
         .iter()
         .map(|app| app["spec"]["service"].clone())
         .collect();
@@ -90,7 +83,7 @@ async fn a_marathon_app_is_converted_from_a_file_as_from_its_cluster() {
     declared["spec"]["configFrom"] = json!([{"secretRef": {"name": "db"}}]);
     let marathon = Marathon::start(json!([app("/web", 10007, "tcp")])).await;
     let cluster = Cluster::start(&marathon, json!([declared])).await;
-    let expected = printed(&cluster.command(&["convert"]).output().await.unwrap());
+    let expected = printed(&cluster.ask(&["convert"]).await);
     assert!(
         expected.contains("name: front\n") && expected.contains("name: db\n"),
         "{expected}"
@@ -156,4 +149,21 @@ async fn marathon_apps_among_other_files_are_read_or_named() {
         ),
     ])
     .await;
+}
+
+#[tokio::test]
+async fn a_boolean_of_a_marathon_app_may_have_any_notation() {
+    for (written, expected) in [("True", true), ("yes", true), ("FALSE", false), ("off", false)] {
+        let mut declared = manifest("web", &json!(null), "Routed");
+        let sources = |optional: Value| json!([{"secretRef": {"name": "a", "optional": optional}}, {"configMapRef": {"name": "b", "optional": optional}}]);
+        declared["spec"]["configFrom"] = sources(json!("FLAG"));
+        declared["metadata"]["ownerReferences"] =
+            json!([{"controller": "FLAG", "blockOwnerDeletion": "FLAG"}]);
+        let yaml = serde_yaml_ng::to_string(&declared).unwrap();
+        let folder = folder(&[("web.yaml", &yaml.replace("FLAG", written))]);
+        let output = command(CONVERT).current_dir(folder.path()).output().await;
+        let objects: Vec<Value> = documents(&printed(&output.unwrap()));
+        let container = &objects[0]["spec"]["template"]["spec"]["containers"][0];
+        assert_eq!(container["envFrom"], sources(json!(expected)), "{written}");
+    }
 }

@@ -20,7 +20,7 @@ async fn a_report_has_no_password_and_tells_what_is_missing() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("report.tar.gz");
     let report = ["report", "--output", path.to_str().unwrap()];
-    let output = cluster.command(&report).output().await.unwrap();
+    let output = cluster.ask(&report).await;
     let left_out = printed(&output);
     for expected in [
         "- Secrets",
@@ -31,7 +31,7 @@ async fn a_report_has_no_password_and_tells_what_is_missing() {
     }
     // Not even that a server has closed its connection.
     assert_eq!(told(&output), "");
-    let again = cluster.command(&report).output().await.unwrap();
+    let again = cluster.ask(&report).await;
     assert!(!again.status.success(), "another file is overwritten");
 
     let mut files = BTreeMap::new();

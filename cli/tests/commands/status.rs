@@ -4,15 +4,13 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::api::Api;
-use crate::cluster::{Cluster, Marathon, command};
+use crate::cluster::objects::{APPS, CLOUDS, at, condition};
+use crate::cluster::{Cluster, Marathon, run};
 use crate::{printed, told};
 
 fn cloud(namespace: &str) -> Value {
-    let condition = json!({
-        "type": "Ready", "status": "False", "reason": "DiskFull", "message": format!("{namespace}\u{1b}\u{9b}2J: no space"),
-        "lastTransitionTime": "2026-01-01T00:00:00Z",
-    });
+    let message = format!("{namespace}\u{1b}\u{9b}2J: no space");
+    let condition = condition("Ready", "False", "DiskFull", &message);
     let leader =
         json!({"name": "cloud-master-0", "address": "10.0.0.1:5050", "since": "2026-01-01T00:00:00Z"});
     json!({
@@ -30,10 +28,13 @@ fn app(namespace: &str) -> Value {
 
 #[tokio::test]
 async fn the_clouds_of_all_namespaces_have_a_line_each() {
-    let api =
-        Api::start(json!({"mesosclouds": [cloud("blue"), cloud("green")], "marathonapps": [app("green")]}))
-            .await;
-    let all = printed(&api.command(&["status", "-A"]).output().await.unwrap());
+    let api = Cluster::with(vec![
+        at(CLOUDS, cloud("blue")),
+        at(CLOUDS, cloud("green")),
+        at(APPS, app("green")),
+    ])
+    .await;
+    let all = printed(&api.ask(&["status", "-A"]).await);
     for line in [
         "\nblue       cloud  False  DiskFull  cloud-master-0\n",
         "\ngreen      cloud  False  DiskFull  cloud-master-0\n",
@@ -42,8 +43,8 @@ async fn the_clouds_of_all_namespaces_have_a_line_each() {
         assert!(all.contains(line), "{line}: {all}");
     }
 
-    let states = api.command(&["status", "-A", "-o", "json"]).output().await;
-    let states: Value = serde_json::from_str(&printed(&states.unwrap())).unwrap();
+    let states = api.ask(&["status", "-A", "-o", "json"]).await;
+    let states: Value = serde_json::from_str(&printed(&states)).unwrap();
     assert_eq!(states[1]["namespace"], "green");
     assert_eq!(states[1]["apps"][0]["name"], "web");
     assert_eq!(states[0]["apps"], json!([]));
@@ -53,24 +54,21 @@ async fn the_clouds_of_all_namespaces_have_a_line_each() {
         "blue\u{1b}\u{9b}2J: no space"
     );
 
-    let one = api.command(&["status", "-A", "--cloud", "cloud"]).output().await;
-    assert!(told(&one.unwrap()).contains("leave out --cloud"));
+    let one = api.ask(&["status", "-A", "--cloud", "cloud"]).await;
+    assert!(told(&one).contains("leave out --cloud"));
 }
 
 #[tokio::test]
 async fn a_kubeconfig_can_be_named() {
-    let api = Api::start(json!({"mesosclouds": [cloud("estate")], "marathonapps": []})).await;
-    let file = api.folder.path().join("config");
+    let api = Cluster::with(vec![at(CLOUDS, cloud("estate"))]).await;
+    let file = api.file("config");
     let file = file.to_str().unwrap();
     for arguments in [["--kubeconfig", file, "leader"], ["leader", "--kubeconfig", file]] {
-        let leader = printed(&command(&arguments).output().await.unwrap());
+        let leader = printed(&run(&arguments).await);
         assert_eq!(leader, "cloud-master-0 10.0.0.1:5050\n");
     }
-    let missing = api
-        .command(&["leader", "--kubeconfig", "/nonexistent"])
-        .output()
-        .await;
-    assert!(told(&missing.unwrap()).contains("/nonexistent"));
+    let missing = api.ask(&["leader", "--kubeconfig", "/nonexistent"]).await;
+    assert!(told(&missing).contains("/nonexistent"));
 }
 
 fn add_fields(answer: &Value, fields: &mut BTreeSet<String>) {
@@ -88,7 +86,7 @@ fn add_fields(answer: &Value, fields: &mut BTreeSet<String>) {
 
 #[tokio::test]
 async fn help_names_every_field_for_programs() {
-    let api = Api::start(json!({"mesosclouds": [cloud("estate")], "marathonapps": [app("estate")]})).await;
+    let api = Cluster::with(vec![at(CLOUDS, cloud("estate")), at(APPS, app("estate"))]).await;
     let cluster = Cluster::start(&Marathon::start(json!([{"id": "/web"}])).await, json!([])).await;
     for (name, command) in [
         ("status", api.command(&["status", "-o", "json"])),
@@ -100,10 +98,20 @@ async fn help_names_every_field_for_programs() {
         let mut fields = BTreeSet::new();
         add_fields(&answer, &mut fields);
         assert!(fields.len() > 2, "{name}: {answer}");
-        let help = printed(&crate::cluster::command(&[name, "--help"]).output().await.unwrap());
+        let help = printed(&run(&[name, "--help"]).await);
         let words: BTreeSet<_> = help.split(|c: char| !c.is_ascii_alphabetic()).collect();
         for field in fields {
             assert!(words.contains(field.as_str()), "{name} does not explain {field}");
         }
+    }
+}
+
+#[tokio::test]
+async fn help_lists_the_global_options_apart() {
+    let help = printed(&run(&["logs", "--help"]).await);
+    let (own, global) = help.split_once("Global options:").expect(&help);
+    assert!(own.contains("--follow") && !global.contains("--stderr"), "{help}");
+    for option in ["--namespace", "--context", "--kubeconfig", "--cloud"] {
+        assert!(global.contains(option), "{help}");
     }
 }

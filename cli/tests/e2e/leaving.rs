@@ -6,12 +6,12 @@ use std::fs::write;
 
 use mesoscloud_e2e::command::{kubectl, run};
 use mesoscloud_e2e::docker::{machine_address, task_containers};
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::SAMPLE_MARATHON;
 use mesoscloud_e2e::mesos::{active_slaves, ports};
 use mesoscloud_e2e::node::{self, load_image};
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Context as _, Result, test};
+use mesoscloud_support::http::get;
 use serde_json::{Value, json};
 
 use crate::mesos_anywhere;
@@ -198,9 +198,7 @@ fn apps_see_the_same_on_kubernetes_as_on_mesos() -> Result {
                 // The others ask it when they start.
                 eventually("the database answers", async || {
                     let answer = get(&store, "/").await?;
-                    Ok((answer.text() == "kept\n")
-                        .then_some(())
-                        .ok_or_else(|| answer.text()))
+                    Ok((answer.body == "kept\n").then_some(()).ok_or(answer.body))
                 })
                 .await?;
             }

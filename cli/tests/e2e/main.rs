@@ -3,7 +3,6 @@
 
 mod leaving;
 mod migrating;
-mod reader;
 mod soak;
 mod tutorial;
 
@@ -12,12 +11,12 @@ use std::time::Duration;
 
 use kube::api::DeleteParams;
 use mesoscloud_crds::MarathonApp;
-use mesoscloud_e2e::command::{kubectl, run};
-use mesoscloud_e2e::http::get;
+use mesoscloud_e2e::command::{kubectl, kubectl_in, run};
 use mesoscloud_e2e::marathon::SAMPLE_MARATHON;
 use mesoscloud_e2e::node::load_image;
 use mesoscloud_e2e::wait::{eventually, wait_for_object};
 use mesoscloud_e2e::{CONTEXT, Context as _, Error, Result, SAMPLE_NAME, SAMPLE_NAMESPACE, test};
+use mesoscloud_support::http::get;
 use reqwest::header::{COOKIE, HeaderValue, LOCATION, SET_COOKIE};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Url};
@@ -121,8 +120,7 @@ fn a_cloud_is_shown_and_its_apps_are_exported() -> Result {
         };
         let app = exported().await?;
         let apply = async || -> Result {
-            let applied = kubectl(&["apply", "-n", SAMPLE_NAMESPACE, "-f", "-"], &app).await?;
-            assert!(applied.status.success(), "{applied:?}");
+            kubectl_in(SAMPLE_NAMESPACE, "apply -f -", &app).await?;
             let timeout = Duration::from_secs(60);
             wait_for_object(declared.clone(), "e2e-exported", "is ready", timeout, |app| {
                 app?.status.as_ref()?.is_ready().then_some(())

@@ -8,18 +8,17 @@ use std::time::Duration;
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::command::kubectl;
 use mesoscloud_e2e::docker::{subnet, wait_until_task_is_stopped};
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
 use mesoscloud_e2e::node::load_image;
+use mesoscloud_e2e::reader::Reader;
 use mesoscloud_e2e::requests::Requests;
 use mesoscloud_e2e::wait::{eventually, wait_for_object};
 use mesoscloud_e2e::{Cluster, Result, SAMPLE_NAMESPACE, estate, operator, test};
+use mesoscloud_support::http::get;
 use serde_json::json;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
-
-use crate::reader::Reader;
 
 const PAGE: &str = include_str!("../../../docs/migrating.md");
 /// What the page calls the namespace of the estate, and its app.
@@ -44,9 +43,9 @@ fn an_estate_moves_in_as_the_manual_says() -> Result {
         fixture.defer(remove(fixture.cluster.clone()));
         let reader = Reader::new(&PAGE.replace(NETWORK, &subnet().await?)).await?;
 
-        reader.types("## 1.").await?;
-        reader.types("lists your ZooKeeper servers").await?;
-        reader.types("## 2.").await?;
+        reader.types_after("## 1.").await?;
+        reader.types_after("lists your ZooKeeper servers").await?;
+        reader.types_after("## 2.").await?;
         let declared = fixture.cluster.api::<MarathonApp>(NAMESPACE);
         let timeout = Duration::from_secs(60);
         wait_for_object(declared, NAME, "is ready", timeout, |app| {
@@ -60,35 +59,35 @@ fn an_estate_moves_in_as_the_manual_says() -> Result {
             "{committed}"
         );
 
-        reader.types("## 3.").await?;
-        let printed = reader.types("## 4.").await?;
+        reader.types_after("## 3.").await?;
+        let printed = reader.types_after("## 4.").await?;
         let address = printed.lines().last().unwrap_or_default();
         assert!(address.starts_with("shop-web.mesoscloud:"), "{printed}");
         // These clients are outside of the cluster, where no Service is reached.
         let moved = SAMPLE_MARATHON.wait_for_healthy_task(ID, None).await?.address();
         clients.lead_to(moved.clone()).await;
-        reader.types("no longer receive requests").await?;
+        reader.types_after("no longer receive requests").await?;
         wait_until_task_is_stopped(&first.id).await?;
 
-        reader.types("To roll back later").await?;
+        reader.types_after("To roll back later").await?;
         let second = outside.wait_for_healthy_task(ID, Some(&first.id)).await?;
         clients.lead_to(second.address()).await;
         clients.lead_to(moved.clone()).await;
-        reader.types("no longer receive requests").await?;
+        reader.types_after("no longer receive requests").await?;
         wait_until_task_is_stopped(&second.id).await?;
 
-        reader.types("## 5.").await?;
+        reader.types_after("## 5.").await?;
         let task = SAMPLE_MARATHON.wait_for_healthy_task(ID, None).await?;
         assert_eq!(task.address(), moved);
         assert_eq!(clients.end().await?, [""; 0]);
 
         load_image("mesoscloud/testapp:1").await?;
         let requests = Requests::start(fixture, NAME).await?;
-        reader.types("## 6.").await?;
-        reader.types("hand the Service over").await?;
+        reader.types_after("## 6.").await?;
+        reader.types_after("hand the Service over").await?;
         wait_until_task_is_stopped(&task.id).await?;
         requests.assert_none_failed("the move to a Deployment").await?;
-        reader.types("To go back:").await?;
+        reader.types_after("To go back:").await?;
         requests.assert_none_failed("the way back").await?;
         Ok(())
     })

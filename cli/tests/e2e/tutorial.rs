@@ -1,12 +1,11 @@
 //! Follows docs/tutorial.md on the sample cloud. Only a running cloud can show that its commands work, and print what the page shows.
 
-use mesoscloud_e2e::command::kubectl;
-use mesoscloud_e2e::http::get;
+use mesoscloud_e2e::command::kubectl_in;
+use mesoscloud_e2e::reader::Reader;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{MARATHON, Result, SAMPLE_NAMESPACE, test};
+use mesoscloud_support::http::get;
 use serde_json::json;
-
-use crate::reader::Reader;
 
 const PAGE: &str = include_str!("../../../docs/tutorial.md");
 
@@ -32,18 +31,10 @@ fn every_command_prints_what_the_page_shows() -> Result {
 
 /// Deletes the page's app, and waits until the cloud is empty, because the page's output counts all apps and tasks.
 async fn delete_app() -> Result {
-    let delete = [
-        "delete",
-        "--ignore-not-found",
-        "-n",
-        SAMPLE_NAMESPACE,
-        "mapp/hello",
-    ];
-    let deleted = kubectl(&delete, "").await?;
-    assert!(deleted.status.success(), "{deleted:?}");
+    kubectl_in(SAMPLE_NAMESPACE, "delete --ignore-not-found mapp/hello", "").await?;
     eventually("the sample cloud has no apps and no deployments", async || {
-        let apps = get(MARATHON, "/v2/apps").await?.json();
-        let deployments = get(MARATHON, "/v2/deployments").await?.json();
+        let apps = get(MARATHON, "/v2/apps").await?.json_or_null();
+        let deployments = get(MARATHON, "/v2/deployments").await?.json_or_null();
         let is_empty = apps["apps"] == json!([]) && deployments == json!([]);
         Ok(is_empty
             .then_some(())

@@ -11,7 +11,6 @@ use std::path::Path;
 use std::process::Output;
 use std::time::Duration;
 
-use axum::{Json, Router};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
@@ -24,7 +23,6 @@ use mesoscloud_crds::MesosCloud;
 use mesoscloud_support::api_server::{ApiServer, api};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
 use tokio::process::Command;
 use tokio::time::sleep;
 
@@ -286,29 +284,6 @@ fn user(kubeconfig: &Path, name: &str) -> std::path::PathBuf {
     let user = admin.replace("user: {token: ", &format!("user: {{as: {name}, token: "));
     std::fs::write(&path, user).unwrap();
     path
-}
-
-#[tokio::test]
-async fn a_cluster_that_is_too_old_is_left_alone() {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-    let server = format!("http://{}", listener.local_addr().unwrap());
-    let version = json!({
-        "major": "1", "minor": "29+", "gitVersion": "v1.29.3", "gitCommit": "", "gitTreeState": "", "buildDate": "",
-        "goVersion": "", "compiler": "", "platform": "",
-    });
-    // Any other request gets no answer, and another message would tell that.
-    let router = Router::new().route("/version", axum::routing::get(async move || Json(version)));
-    tokio::spawn(async move { axum::serve(listener, router).await });
-    let folder = tempfile::tempdir().unwrap();
-    let kubeconfig = folder.path().join("config");
-    let config = json!({
-        "apiVersion": "v1", "kind": "Config", "current-context": "test",
-        "clusters": [{"name": "test", "cluster": {"server": server}}], "users": [{"name": "test", "user": {}}],
-        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
-    });
-    std::fs::write(&kubeconfig, config.to_string()).unwrap();
-    let error = fails(&kubeconfig, &["install", "--image", "operator:1"]).await;
-    assert!(error.contains("needs 1.30 or newer"), "{error}");
 }
 
 #[tokio::test]

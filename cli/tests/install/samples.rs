@@ -7,6 +7,7 @@ use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::{Client, ResourceExt as _};
 use mesoscloud_crds::quantity::same_quantity;
 use mesoscloud_support::api_server::{ApiServer, api, manifest_objects};
+use mesoscloud_support::manifests::{samples, snapshot};
 use serde_json::{Value, json};
 
 use crate::{control, succeeds};
@@ -19,13 +20,8 @@ async fn the_samples_and_their_objects_are_accepted_whole() {
     succeeds(&kubeconfig, &["install", "--image", "operator:1"]).await;
 
     let mut manifests = vec![succeeds(&kubeconfig, &["create"]).await];
-    // `rendered` has what `render` prints for each sample.
-    for directory in [
-        "manifests",
-        "manifests/mesos-dns",
-        "manifests/operator",
-        "operator/tests/contract/rendered",
-    ] {
+    manifests.extend(samples().iter().map(|sample| snapshot(sample)));
+    for directory in ["manifests", "manifests/mesos-dns", "manifests/operator"] {
         let found = manifests_in(directory);
         assert!(!found.is_empty(), "{directory}");
         manifests.extend(found);

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::process::Command;
 use std::sync::LazyLock;
 
+use mesoscloud_support::manifests::{documents, snapshot};
 use regex::Regex;
-use serde::Deserialize as _;
 use serde_json::Value;
 
 use crate::page::{Page, Spot};
@@ -15,12 +15,9 @@ use crate::shell;
 /// The objects and containers of the operator and of the cloud that the manual is about, such as `service cloud-mesos-proxy`.
 static OBJECTS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     let mut names = BTreeSet::new();
-    for file in [
-        "operator/tests/contract/rendered/kind.yaml",
-        "manifests/operator/operator.yaml",
-    ] {
-        for document in serde_yaml_ng::Deserializer::from_str(&REPOSITORY.files[file]) {
-            let object = Value::deserialize(document).unwrap();
+    let operator = &REPOSITORY.files["manifests/operator/operator.yaml"];
+    for manifest in [&snapshot("kind.yaml"), operator] {
+        for object in documents::<Value>(manifest) {
             let kind = object["kind"].as_str().unwrap_or_default().to_lowercase();
             let name = object["metadata"]["name"].as_str().unwrap_or_default();
             names.insert(format!("{kind} {name}"));

@@ -23,7 +23,12 @@ type Check = fn(&Page) -> Vec<Spot>;
 #[test]
 fn the_manual_agrees_with_the_code() {
     let is_page = |page: &&Page| {
-        let others = ["README.md", "CONTRIBUTING.md", "marathon/README.md"];
+        let others = [
+            "README.md",
+            "CONTRIBUTING.md",
+            "marathon/README.md",
+            "e2e/README.md",
+        ];
         others.contains(&page.path.as_str()) || page.path.starts_with("docs/")
     };
     let mut findings = chart::alerts_without_section();

@@ -5,12 +5,9 @@
     reason = "a helper that fails should fail its test"
 )]
 
-mod client;
 mod marathon;
 mod proxy;
 mod task;
 
-pub use client::Client;
 pub use marathon::{Marathon, app};
-pub use proxy::Proxy;
 pub use task::Task;

@@ -6,6 +6,7 @@ mod target;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use mesoscloud_support::http::{Connection, Reply};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
@@ -13,7 +14,6 @@ use tokio::time::{MissedTickBehavior, interval};
 pub use self::report::{Report, Sample};
 pub use self::target::{Leader, MARATHON_PROXY, MESOS_PROXY, Outcome, Target, classify_mesos};
 use crate::Result;
-use crate::http::{Answer, Connection};
 use crate::wait::within;
 
 /// Usual interval of the requests that each open a new connection: 50 a second.
@@ -157,7 +157,7 @@ struct Recorder {
 }
 
 impl Recorder {
-    fn record(&self, sent: Instant, answer: &Result<Answer>) {
+    fn record(&self, sent: Instant, answer: &Result<Reply>) {
         let outcome = match answer {
             Ok(answer) => (self.target.classify)(answer, &self.cloud),
             Err(error) => Outcome::Broken(error.to_string()),
@@ -212,7 +212,7 @@ async fn send_requests(request_interval: Duration, recorder: Recorder, mut stopp
 }
 
 /// Sends a request, and sends it once more if its connection breaks and the target allows that.
-async fn fetch(target: &Target, connection: &mut Option<Connection>) -> Result<Answer> {
+async fn fetch(target: &Target, connection: &mut Option<Connection>) -> Result<Reply> {
     match fetch_once(target, connection).await {
         Err(_) if target.resends => fetch_once(target, connection).await,
         answer => answer,
@@ -220,13 +220,13 @@ async fn fetch(target: &Target, connection: &mut Option<Connection>) -> Result<A
 }
 
 /// Sends a request on the open connection, or on a new one if there is none.
-async fn fetch_once(target: &Target, connection: &mut Option<Connection>) -> Result<Answer> {
+async fn fetch_once(target: &Target, connection: &mut Option<Connection>) -> Result<Reply> {
     let mut open = match connection.take() {
         Some(open) => open,
         None => Connection::open(target.address, target.user.as_ref()).await?,
     };
-    let answer = open.send("GET", target.path, None).await?;
+    let answer = open.request("GET", target.path, None).await?;
     // HAProxy closes the connection after an error page of its own.
-    *connection = (answer.header("connection") != "close").then_some(open);
+    *connection = (answer.header("connection") != Some("close")).then_some(open);
     Ok(answer)
 }

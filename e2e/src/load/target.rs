@@ -1,6 +1,7 @@
 //! The proxies that a load can test, and the sources of their answers.
 
-use crate::http::{Answer, User};
+use mesoscloud_support::http::{Reply, User};
+
 use crate::{MARATHON, MESOS};
 
 /// A proxy, and the requests to it.
@@ -11,7 +12,7 @@ pub struct Target {
     /// The path that is requested.
     pub path: &'static str,
     /// Determines who answered. The second argument is the name of the cloud.
-    pub classify: fn(&Answer, &str) -> Outcome,
+    pub classify: fn(&Reply, &str) -> Outcome,
     /// Whether a request whose connection breaks is sent once more, as clients may do with one that changes nothing
     /// (RFC 9110, 9.2.2).
     pub resends: bool,
@@ -61,15 +62,15 @@ pub enum Outcome {
 
 /// Finds out which master answered. A master tells its own pid and hostname, and the pid of the master that it takes
 /// for the leader; the proxy tells which server it asked. Only if all of that fits one master, the leader answered.
-pub fn classify_mesos(answer: &Answer, cloud: &str) -> Outcome {
-    let server = answer.header("x-mesoscloud-server");
+pub fn classify_mesos(answer: &Reply, cloud: &str) -> Outcome {
+    let server = answer.server().unwrap_or_default();
     if answer.status == 503 {
         return Outcome::Unavailable;
     }
     if server.is_empty() {
         return not_from_the_proxy(answer);
     }
-    let state = answer.json();
+    let state = answer.json_or_null();
     let text = |key: &str| state[key].as_str().unwrap_or_default().to_owned();
     let (pid, leader, hostname) = (text("pid"), text("leader"), text("hostname"));
     let member = hostname.split('.').next().unwrap_or_default();
@@ -85,12 +86,15 @@ pub fn classify_mesos(answer: &Answer, cloud: &str) -> Outcome {
 }
 
 /// Finds out which Marathon leads. A Marathon that does not lead relays the leader's answer, which is right too.
-fn classify_marathon(answer: &Answer, cloud: &str) -> Outcome {
-    let leader = answer.json()["leader"].as_str().unwrap_or_default().to_owned();
+fn classify_marathon(answer: &Reply, cloud: &str) -> Outcome {
+    let leader = answer.json_or_null()["leader"]
+        .as_str()
+        .unwrap_or_default()
+        .to_owned();
     match answer.status {
         // There is no leader at the moment.
         404 | 502 | 503 => Outcome::Unavailable,
-        _ if answer.header("x-mesoscloud-server").is_empty() => not_from_the_proxy(answer),
+        _ if answer.server().unwrap_or_default().is_empty() => not_from_the_proxy(answer),
         200 if leader.starts_with(&format!("{cloud}-marathon-")) => {
             let name = leader.split('.').next().unwrap_or_default().to_owned();
             Outcome::Leader(Leader { name, pid: leader })
@@ -102,6 +106,6 @@ fn classify_marathon(answer: &Answer, cloud: &str) -> Outcome {
 /// The proxy adds a header with the server's name to every answer that it passes on. An answer without it came from
 /// somebody else: while the proxy's pod is being replaced, packets to its old address leave the machine, and a
 /// stranger may answer them.
-fn not_from_the_proxy(answer: &Answer) -> Outcome {
+fn not_from_the_proxy(answer: &Reply) -> Outcome {
     Outcome::Broken(format!("status {}, and not from the proxy", answer.status))
 }

@@ -10,10 +10,10 @@ use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::runtime::wait::{Condition as _, conditions};
 use kube::{Api, Client, Config, ResourceExt as _};
-use serde::Deserialize as _;
 use tempfile::TempDir;
 use tokio::sync::Mutex;
 
+use crate::manifests::documents;
 use crate::port::free_port;
 use crate::testbed;
 use crate::wait::{seconds, wait_for_object};
@@ -111,8 +111,7 @@ pub async fn install(client: &Client, definition: &CustomResourceDefinition) {
 
 /// The objects of a YAML manifest.
 pub fn manifest_objects(manifest: &str) -> impl Iterator<Item = DynamicObject> {
-    let documents = serde_yaml_ng::Deserializer::from_str(manifest);
-    documents.map(|document| DynamicObject::deserialize(document).unwrap())
+    documents(manifest).into_iter()
 }
 
 /// The API for objects of the same kind and namespace as this one.

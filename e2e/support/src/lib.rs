@@ -8,10 +8,13 @@
 )]
 
 pub mod api_server;
+pub mod console;
 pub mod haproxy;
 pub mod http;
+pub mod manifests;
 pub mod marathon;
 pub mod mesos;
+pub mod objects;
 mod port;
 mod program;
 pub mod released;

@@ -148,16 +148,14 @@ impl Marathon {
     pub async fn framework_id(&self) -> String {
         eventually("a master registers Marathon", seconds(60), async || {
             let info = http::get(self.port, "/v2/info").await.ok()?;
-            let info: Value = serde_json::from_str(&info.body).ok()?;
-            info["frameworkId"].as_str().map(str::to_owned)
+            info.json_or_null()["frameworkId"].as_str().map(str::to_owned)
         })
         .await
     }
 
     /// Starts an app, and returns the ids of its tasks when all are ready.
     pub async fn start_app(&self, app: &Value) -> Vec<String> {
-        let headers = [("content-type", "application/json")];
-        let created = http::send("POST", self.port, "/v2/apps", &headers, &app.to_string()).await;
+        let created = http::request("POST", self.port, "/v2/apps", Some(app)).await;
         assert_eq!(created.unwrap().status, 201);
         self.wait_for_tasks(app["id"].as_str().unwrap()).await
     }
@@ -167,7 +165,7 @@ impl Marathon {
         let what = format!("{app} has its tasks");
         eventually(&what, seconds(60), async || {
             let reply = http::get(self.port, &format!("/v2/apps{app}")).await.ok()?;
-            let app = serde_json::from_str::<Value>(&reply.body).ok()?["app"].clone();
+            let app = reply.json_or_null()["app"].take();
             let tasks = app["tasks"].as_array()?;
             let is_settled = app["deployments"] == json!([]) && app["tasksRunning"] == app["instances"];
             let ids = tasks.iter().filter_map(|task| task["id"].as_str());

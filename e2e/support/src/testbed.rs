@@ -32,12 +32,17 @@ pub fn build(name: &str) {
     let mut build = Command::new(env!("CARGO"));
     // With `--workspace`, the dependencies are those that other commands have built.
     build.args(["build", "-q", "--workspace", "--bin", name]);
-    // By these, `cargo test` describes this package. Build scripts would take them for a change, and run again.
+    remove_package_variables(&mut build);
+    assert!(build.status().unwrap().success(), "{name} is built");
+}
+
+/// Removes the variables by which `cargo test` describes the test's package. If the command runs cargo, build scripts would take them for
+/// a change, and half of the dependencies would be compiled again.
+pub fn remove_package_variables(command: &mut Command) {
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-            build.env_remove(&name);
+            command.env_remove(&name);
         }
     }
-    assert!(build.status().unwrap().success(), "{name} is built");
 }

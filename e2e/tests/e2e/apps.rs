@@ -1,11 +1,11 @@
 //! Proves that apps run on the machine's Docker, become healthy, can be reached where Marathon says, have ports of
 //! their own, and end when they are deleted.
 
-use mesoscloud_e2e::http::{get, request};
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
 use mesoscloud_e2e::mesos::{active_slaves, ports};
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Context as _, MARATHON, Result, command, docker, node, test};
+use mesoscloud_support::http::{get, request};
 use serde_json::json;
 use tokio::try_join;
 
@@ -26,7 +26,7 @@ fn apps_run_and_are_reached_where_marathon_says() -> Result {
             let pod = cloud.pod_api().get("cloud-zk-0").await?;
             let from_pod = node::curl_from_pod(&pod, &format!("http://{}/", task.address())).await?;
             // The app answers with its container's name, so both have reached the same container.
-            assert_eq!(from_machine.text(), from_pod, "{task:?}");
+            assert_eq!(from_machine.body, from_pod, "{task:?}");
             docker::assert_task_runs(&task.id).await?;
         }
         // Each app needs more than half of a slave.
@@ -92,12 +92,12 @@ fn a_container_of_another_user_writes_to_its_volume_and_its_variables_stay_priva
         ]);
         fixture.defer(async {
             let deleted = request("DELETE", MARATHON, "/v2/groups/e2e-role?force=true", None).await?;
-            deleted.expect(&[200, 404]).map(drop)
+            Ok(deleted.expect(&[200, 404]).map(drop)?)
         });
         SAMPLE_MARATHON.post(&app).await?;
         master.assert_lacks("correcthorse").await?;
         let task = SAMPLE_MARATHON.wait_for_healthy_task(ID, None).await?;
-        assert_eq!(get(&task.address(), "/health").await?.text(), "1000\n");
+        assert_eq!(get(&task.address(), "/health").await?.body, "1000\n");
         Ok(())
     })
 }

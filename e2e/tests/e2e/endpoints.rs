@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use mesoscloud_crds::status::{Endpoint, Leader, Leaders};
 use mesoscloud_e2e::cloud::{CONDITION_TIMEOUT, zookeeper_mode};
 use mesoscloud_e2e::command::kubectl;
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::images::sample_image;
 use mesoscloud_e2e::pod::pod_address;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Context as _, Error, MARATHON, MESOS, Result, ZOOKEEPER, docker, node, test};
+use mesoscloud_support::http::get;
 use serde_json::Value;
 
 use crate::assert_contains_all;
@@ -98,7 +98,7 @@ fn both_user_interfaces_open_on_the_machine() -> Result {
         ] {
             let page = get(address, path).await?;
             assert_eq!(page.status, 200, "{address}");
-            assert_contains_all(&page.text(), &[title]);
+            assert_contains_all(&page.body, &[title]);
         }
         Ok(())
     })

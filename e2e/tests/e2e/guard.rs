@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use kube::ResourceExt as _;
 use mesoscloud_e2e::cloud::CONDITION_TIMEOUT;
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::load::{Load, Outcome, classify_mesos};
 use mesoscloud_e2e::pod::{PodIdentity, pod_address};
 use mesoscloud_e2e::{Cloud, Context as _, Error, MESOS, Result, node, test};
+use mesoscloud_support::http::get;
 
 /// A ZooKeeper session of 4 s ends at the earliest 2.7 s after its client's death (docs/developers/originals.md). If the next
 /// leader answers sooner, the candidacy was withdrawn.
@@ -61,7 +61,7 @@ fn an_answer_of_a_standby_is_recognised() -> Result {
         let url = format!("http://{}:5050/state", pod_address(&standby)?);
         let answered = node::run(&["curl", "-sS", "-m", "10", "-w", "\n%{http_code}", &url], "").await?;
         let (body, status) = answered.rsplit_once('\n').context("no status")?;
-        (answer.body, answer.status) = (body.to_owned().into(), status.parse()?);
+        (answer.body, answer.status) = (body.to_owned(), status.parse()?);
         let server = standby.name_any().trim_start_matches("cloud-").to_owned();
         answer.headers.insert("x-mesoscloud-server", server.parse()?);
         let outcome = classify_mesos(&answer, &cloud.name);

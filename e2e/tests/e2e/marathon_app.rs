@@ -3,15 +3,16 @@
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::cluster::ignore_not_found;
 use mesoscloud_e2e::command;
-use mesoscloud_e2e::http::{get, request};
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
 use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{MARATHON, Result, SAMPLE_NAME, SAMPLE_NAMESPACE, docker, test};
+use mesoscloud_support::http::{get, request};
+use mesoscloud_support::objects::{create_object, declared_app};
 use serde_json::json;
 
 use crate::assert_contains_all;
@@ -45,9 +46,9 @@ fn marathon_runs_what_a_marathon_app_declares() -> Result {
 
         let path = format!("/v2/apps{ID}");
         let answer = request("PUT", MARATHON, &path, Some(&json!({"instances": 1}))).await?;
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        assert_eq!(answer.status, 200, "{}", answer.body);
         eventually("the app is again what its MarathonApp says", async || {
-            let app = get(MARATHON, &path).await?.json()["app"].clone();
+            let app = get(MARATHON, &path).await?.json_or_null()["app"].clone();
             let is_restored = app["instances"] == 2 && app["deployments"] == json!([]);
             Ok(is_restored.then_some(()).ok_or_else(|| app.to_string()))
         })
@@ -81,8 +82,7 @@ fn an_app_has_the_variables_of_a_secret() -> Result {
                 "app": {"id": NAME, "cmd": "exec sleep 600", "cpus": 0.01, "mem": 32},
             },
         });
-        apps.create(&PostParams::default(), &serde_json::from_value(app)?)
-            .await?;
+        create_object(&apps, app).await?;
         let status = wait_for(&apps, NAME, "Stalled", "NoConfig", 0).await?;
         let stalled = status
             .conditions
@@ -114,19 +114,13 @@ fn an_app_has_the_variables_of_a_secret() -> Result {
 
 /// Runs kubectl in the sample's namespace, with arguments that contain no spaces.
 async fn kubectl(arguments: &str) -> Result {
-    let arguments: Vec<_> = ["-n", SAMPLE_NAMESPACE]
-        .into_iter()
-        .chain(arguments.split(' '))
-        .collect();
-    let done = command::kubectl(&arguments, "").await?;
-    assert!(done.status.success(), "{done:?}");
-    Ok(())
+    command::kubectl_in(SAMPLE_NAMESPACE, arguments, "").await
 }
 
 /// Waits until Marathon gives the app with a Secret this password.
 async fn wait_for_password(password: &str) -> Result {
     eventually(&format!("the password is {password}"), async || {
-        let app = get(MARATHON, "/v2/apps/e2e-config").await?.json();
+        let app = get(MARATHON, "/v2/apps/e2e-config").await?.json_or_null();
         let now = &app["app"]["env"]["PASSWORD"];
         Ok((now == password).then_some(()).ok_or_else(|| now.to_string()))
     })
@@ -135,11 +129,7 @@ async fn wait_for_password(password: &str) -> Result {
 
 /// Creates a MarathonApp for this cloud.
 pub async fn create(apps: &Api<MarathonApp>, name: &str, cloud: &str) -> Result {
-    let app = json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name},
-        "spec": {"cloudRef": {"name": cloud}, "app": web_app(ID)},
-    });
-    apps.create(&PostParams::default(), &serde_json::from_value(app)?)
-        .await?;
+    let app = declared_app(name, cloud, web_app(ID));
+    create_object(apps, app).await?;
     Ok(())
 }

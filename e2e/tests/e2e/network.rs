@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, ListParams, PostParams};
+use kube::api::{DeleteParams, ListParams};
 use mesoscloud_e2e::cluster::ignore_not_found;
 use mesoscloud_e2e::pod::{is_pod_ready, pod_address};
 use mesoscloud_e2e::wait::{eventually, wait_for_object};
 use mesoscloud_e2e::{Cloud, Context as _, Fixture, Result, node, test};
+use mesoscloud_support::objects::create_object;
 use serde_json::{Value, json};
 use tokio::time::Duration;
 
@@ -115,8 +116,7 @@ pub async fn start_client(fixture: &Fixture, namespace: &str, name: &str, labels
     let pod = json!({"metadata": {"generateName": format!("e2e-{name}-"), "labels": labels}, "spec": {
         "containers": [container], "terminationGracePeriodSeconds": 0,
     }});
-    let pod = serde_json::from_value(pod)?;
-    let name = pods.create(&PostParams::default(), &pod).await?.name_any();
+    let name = create_object(&pods, pod).await?.name_any();
     let (api, doomed) = (pods.clone(), name.clone());
     fixture.defer(async move { ignore_not_found(api.delete(&doomed, &DeleteParams::default()).await) });
     let running = wait_for_object(pods, &name, "runs", Duration::from_secs(60), |pod| {

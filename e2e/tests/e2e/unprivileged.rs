@@ -3,11 +3,12 @@
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, ListParams, PostParams};
+use kube::api::{DeleteParams, ListParams};
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::marathon::web_app;
 use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::{CONTEXT, Cloud, Context as _, Fixture, Result, command, node};
+use mesoscloud_support::objects::create_object;
 use serde_json::{Value, json};
 
 use crate::master_output::MasterOutput;
@@ -22,9 +23,7 @@ const PASSWORD: &str = "correcthorsebatterystaple";
 pub async fn create_secret(fixture: &Fixture, namespace: &str) -> Result {
     let secret = json!({"metadata": {"name": "app-secrets"}, "stringData": {"password": PASSWORD}});
     let secrets = fixture.cluster.api::<Secret>(namespace);
-    secrets
-        .create(&PostParams::default(), &serde_json::from_value(secret)?)
-        .await?;
+    create_object(&secrets, secret).await?;
     Ok(())
 }
 
@@ -45,8 +44,7 @@ pub async fn run_app(fixture: &Fixture, cloud: &Cloud) -> Result {
         app["container"]["docker"]["image"] = json!(IMAGE);
         let object =
             json!({"metadata": {"name": name}, "spec": {"cloudRef": {"name": cloud.name}, "app": app}});
-        apps.create(&PostParams::default(), &serde_json::from_value(object)?)
-            .await?;
+        create_object(&apps, object).await?;
         let mut status = wait_for(&apps, name, "Ready", "AppReady", 1).await?;
         status.addresses.pop().context("the app's address")
     };

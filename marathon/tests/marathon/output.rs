@@ -56,8 +56,7 @@ async fn the_output_of_a_failure_can_be_read_while_the_app_fails_again() {
     marathon.wait_until_ready().await;
     let app =
         json!({"id": "/fails", "cmd": "echo last words; exit 3", "cpus": 0.1, "mem": 32, "backoffFactor": 1});
-    let headers = [("content-type", "application/json")];
-    let created = http::send("POST", marathon.port, "/v2/apps", &headers, &app.to_string()).await;
+    let created = http::request("POST", marathon.port, "/v2/apps", Some(&app)).await;
     assert_eq!(created.unwrap().status, 201);
     let last_failure = async || {
         let app = http::get(marathon.port, "/v2/apps/fails").await.ok()?.json();

@@ -2,11 +2,12 @@
 
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::Service;
-use kube::api::{ListParams, PostParams};
+use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_support::eventually;
-use serde_json::{from_value, json};
+use mesoscloud_support::objects::create_object;
+use serde_json::json;
 
 use crate::create_and_wait;
 use crate::marathon_app::says;
@@ -40,18 +41,13 @@ async fn the_proxy_restarts_nothing_and_only_the_operators_own_services_are_chan
             .collect::<Vec<_>>()
     };
     let theirs = json!({"metadata": {"name": "taken"}, "spec": {"ports": [{"port": 1}]}});
-    let theirs = services
-        .create(&PostParams::default(), &from_value(theirs).unwrap())
-        .await
-        .unwrap();
+    let theirs = create_object(&services, theirs).await.unwrap();
     for name in ["web.v2", "taken"] {
         let app = json!({
             "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name},
             "spec": {"cloudRef": {"name": "blue"}, "service": {}, "app": {"id": name, "cmd": "x", "ports": [80]}},
         });
-        apps.create(&PostParams::default(), &from_value(app).unwrap())
-            .await
-            .unwrap();
+        create_object(&apps, app).await.unwrap();
         wait_for_object(apps.clone(), name, "misses the proxy", says("NoAppsProxy")).await;
     }
     assert!(services.get_opt("web-v2").await.unwrap().is_none());

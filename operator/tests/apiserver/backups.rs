@@ -7,6 +7,7 @@ use kube::Api;
 use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_support::eventually;
+use mesoscloud_support::objects::create_object;
 use serde_json::{Value, json};
 
 use crate::conditions::condition;
@@ -108,9 +109,7 @@ async fn backups_are_scheduled_without_a_restart_and_their_results_are_reported(
         pod["metadata"]["name"] = json!(name);
         pod["metadata"]["ownerReferences"] =
             json!([{"apiVersion": "batch/v1", "kind": "Job", "name": name, "uid": name}]);
-        pods.create(&PostParams::default(), &serde_json::from_value(pod).unwrap())
-            .await
-            .unwrap();
+        create_object(&pods, pod).await.unwrap();
         let ended = json!({"exitCode": code, "message": name, "finishedAt": format!("2030-01-01T03:00:0{}Z", 1 - code)});
         let container = json!({"name": "backup", "image": "i", "imageID": "", "ready": false, "restartCount": 0, "state": {"terminated": ended}});
         let status = Patch::Merge(json!({"status": {"containerStatuses": [container]}}));

@@ -11,6 +11,7 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_support::eventually;
+use mesoscloud_support::objects::create_object;
 use serde_json::json;
 
 use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merge_patch, wait_for_object};
@@ -221,8 +222,7 @@ async fn a_refused_object_holds_up_no_other_component() {
     create_namespace(&client, "thirteen").await;
     let ports = json!([{"port": 80, "nodePort": 30050}]);
     let foreign = json!({"metadata": {"name": "theirs"}, "spec": {"type": "NodePort", "ports": ports}});
-    Api::<Service>::namespaced(client.clone(), "thirteen")
-        .create(&PostParams::default(), &serde_json::from_value(foreign).unwrap())
+    create_object(&Api::<Service>::namespaced(client.clone(), "thirteen"), foreign)
         .await
         .unwrap();
     let same_port = json!({"proxies": {"service": {"type": "NodePort", "nodePorts": {"mesos": 30050}}}});

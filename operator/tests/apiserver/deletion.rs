@@ -1,8 +1,9 @@
 //! What the operator knows of a cloud goes with it, however it is deleted.
 
 use kube::Api;
-use kube::api::{DeleteParams, PostParams};
+use kube::api::DeleteParams;
 use mesoscloud_crds::{MarathonApp, MesosCloud};
+use mesoscloud_support::objects::{create_object, declared_app};
 use serde_json::json;
 
 use crate::marathon_app::says;
@@ -39,13 +40,8 @@ async fn an_app_is_told_that_its_cloud_was_deleted() {
     create_namespace(&client, ns).await;
     create_cloud(&client, &cloud(ns, "blue", json!({}))).await;
     let apps = Api::<MarathonApp>::namespaced(client.clone(), ns);
-    let spec = json!({"cloudRef": {"name": "blue"}, "app": {"id": "/web", "cmd": "sleep 1"}});
-    let app = json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web"}, "spec": spec,
-    });
-    apps.create(&PostParams::default(), &serde_json::from_value(app).unwrap())
-        .await
-        .unwrap();
+    let app = declared_app("web", "blue", json!({"id": "/web", "cmd": "sleep 1"}));
+    create_object(&apps, app).await.unwrap();
     start_apps(&client, ns);
     wait_for_object(apps.clone(), "web", "waits for Marathon", says("NoMarathon")).await;
     let clouds = Api::<MesosCloud>::namespaced(client, ns);

@@ -7,6 +7,7 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::names::LEFT_OVER_ANNOTATION;
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::objects::{create_object, patch_object};
 use serde_json::json;
 
 use crate::conditions::condition;
@@ -28,10 +29,12 @@ async fn create_claim(client: &Client, ns: &str, component: &str, name: &str, le
         }},
         "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
     });
-    Api::<PersistentVolumeClaim>::namespaced(client.clone(), ns)
-        .create(&PostParams::default(), &serde_json::from_value(claim).unwrap())
-        .await
-        .unwrap();
+    create_object(
+        &Api::<PersistentVolumeClaim>::namespaced(client.clone(), ns),
+        claim,
+    )
+    .await
+    .unwrap();
 }
 
 /// Waits for a StatefulSet, and returns the number of replicas that it was created with.
@@ -151,9 +154,7 @@ async fn delete_claim(claims: &Api<PersistentVolumeClaim>, name: &str) {
 
 async fn release(claims: &Api<PersistentVolumeClaim>, name: &str) {
     let released = json!({"metadata": {"finalizers": null}});
-    let result = claims
-        .patch(name, &PatchParams::default(), &Patch::Merge(released))
-        .await;
+    let result = patch_object(claims, name, released).await;
     assert!(matches!(&result, Ok(_) | Err(kube::Error::Api(_))), "{result:?}");
 }
 

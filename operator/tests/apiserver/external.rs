@@ -18,6 +18,7 @@ use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_operator::apps;
 use mesoscloud_operator::runtime::events::Publisher;
 use mesoscloud_support::eventually;
+use mesoscloud_support::objects::{create_object, declared_app};
 use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use tokio::io::copy_bidirectional;
@@ -203,8 +204,7 @@ async fn a_cloud_in_front_of_an_estate_has_proxies_and_its_apps_run_there() {
     let login = json!({
         "metadata": {"name": "login"}, "stringData": {"zookeeper": "ann:open-sesame", "marathon": "ann:open-sesame\n"},
     });
-    Api::<Secret>::namespaced(client.clone(), "berlin")
-        .create(&PostParams::default(), &serde_json::from_value(login).unwrap())
+    create_object(&Api::<Secret>::namespaced(client.clone(), "berlin"), login)
         .await
         .unwrap();
     let clouds = Api::<MesosCloud>::namespaced(client.clone(), "berlin");
@@ -252,12 +252,12 @@ async fn a_cloud_in_front_of_an_estate_has_proxies_and_its_apps_run_there() {
 
     let declared = Api::<MarathonApp>::namespaced(client.clone(), "berlin");
     let declare = async |cloud: &str| {
-        let app = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": format!("shop-{cloud}")},
-            "spec": {"cloudRef": {"name": cloud}, "app": {"id": "/shop", "cmd": format!("sell in {cloud}")}},
-        });
-        let app = serde_json::from_value(app).unwrap();
-        declared.create(&PostParams::default(), &app).await.unwrap();
+        let app = declared_app(
+            &format!("shop-{cloud}"),
+            cloud,
+            json!({"id": "/shop", "cmd": format!("sell in {cloud}")}),
+        );
+        create_object(&declared, app).await.unwrap();
     };
     declare("blue").await;
     eventually("Marathon has the app", PATIENCE, async || {

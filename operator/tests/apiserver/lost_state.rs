@@ -7,11 +7,11 @@ use axum::extract::State;
 use axum::http::{Method, Uri};
 use axum::{Json, Router};
 use kube::Api;
-use kube::api::PostParams;
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_operator::apps;
 use mesoscloud_operator::runtime::events::Publisher;
 use mesoscloud_support::eventually;
+use mesoscloud_support::objects::create_object;
 use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -94,10 +94,7 @@ async fn no_app_is_sent_to_a_new_framework_until_the_tasks_of_the_former_have_en
     create_cloud(&client, &cloud(NAMESPACE, "blue", external)).await;
     let declared = Api::<MarathonApp>::namespaced(client.clone(), NAMESPACE);
     let app = json!({"metadata": {"name": "web"}, "spec": {"cloudRef": {"name": "blue"}, "app": {"id": "/web", "cmd": "sleep 1000"}}});
-    declared
-        .create(&PostParams::default(), &serde_json::from_value(app).unwrap())
-        .await
-        .unwrap();
+    create_object(&declared, app).await.unwrap();
     let clouds = Api::<MesosCloud>::namespaced(client.clone(), NAMESPACE);
     // Every change of the cloud begins a pass, which otherwise comes every half a minute.
     let touch = async || {

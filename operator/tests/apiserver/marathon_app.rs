@@ -3,6 +3,7 @@
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client};
 use mesoscloud_crds::MarathonApp;
+use mesoscloud_support::objects::{create_object, declared_app, patch_object};
 use serde_json::{Value, json};
 
 use crate::server::{ApiServer, create_namespace};
@@ -83,13 +84,8 @@ async fn a_group_or_a_pod_is_told_what_it_is() {
         ),
     ];
     for (app, explanation) in table {
-        let object = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "pasted"},
-            "spec": {"cloudRef": {"name": "blue"}, "app": app},
-        });
-        let created = apps
-            .create(&PostParams::default(), &serde_json::from_value(object).unwrap())
-            .await;
+        let object = declared_app("pasted", "blue", &app);
+        let created = create_object(&apps, object).await;
         let error = created.err().map_or_else(String::new, |error| error.to_string());
         assert!(
             error.contains(explanation) && error.is_empty() == explanation.is_empty(),
@@ -126,12 +122,7 @@ async fn null_is_taken_for_what_an_app_does_not_have() {
     ] {
         app[field] = Value::Null;
     }
-    let object = |name: &str| {
-        json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name},
-            "spec": {"cloudRef": {"name": "blue"}, "app": app},
-        })
-    };
+    let object = |name: &str| declared_app(name, "blue", &app);
     let applied = apps
         .patch(
             "applied",
@@ -141,13 +132,11 @@ async fn null_is_taken_for_what_an_app_does_not_have() {
         .await
         .unwrap();
     assert_eq!(applied.spec.app["instances"], 1);
-    let created = serde_json::from_value(object("created")).unwrap();
-    let created = apps.create(&PostParams::default(), &created).await.unwrap();
+    let created = create_object(&apps, object("created")).await.unwrap();
     assert_eq!(created.spec.app["instances"], 1);
 }
 
 async fn patch(client: &Client, spec: Value) -> kube::Result<MarathonApp> {
     let apps = Api::<MarathonApp>::namespaced(client.clone(), "apps");
-    let patch = Patch::Merge(json!({"spec": spec}));
-    apps.patch("hello", &PatchParams::default(), &patch).await
+    patch_object(&apps, "hello", json!({"spec": spec})).await
 }

@@ -5,6 +5,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
+use mesoscloud_support::objects::{declared_app, patch_object};
 use serde_json::{Value, json};
 
 use crate::marathon_app::says;
@@ -58,11 +59,7 @@ pub async fn wait_for_refused_status(client: &Client, namespace: &str, name: &st
 }
 
 fn app(name: &str, app: Value) -> MarathonApp {
-    serde_json::from_value(json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name},
-        "spec": {"cloudRef": {"name": "blue"}, "app": app},
-    }))
-    .unwrap()
+    serde_json::from_value(declared_app(name, "blue", app)).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -125,13 +122,9 @@ async fn the_status_of_what_new_rules_refuse_is_written() {
     eventually("no change of the group is accepted", PATIENCE, async || {
         let label = Patch::Merge(json!({"metadata": {"labels": {"a": "b"}}}));
         let labelled = apps.patch("group", &PatchParams::default(), &label).await;
-        apps.patch(
-            "group",
-            &PatchParams::default(),
-            &Patch::Merge(json!({"metadata": {"labels": null}})),
-        )
-        .await
-        .ok();
+        patch_object(&apps, "group", json!({"metadata": {"labels": null}}))
+            .await
+            .ok();
         labelled.err()
     })
     .await;

@@ -6,6 +6,7 @@ use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::{ListParams, PostParams};
 use kube::{Api, Client, Resource};
+use mesoscloud_support::objects::create_object;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -63,11 +64,7 @@ async fn only_slaves_need_a_privileged_namespace() {
     create_and_wait(&client, "seventeen", "blue", json!({})).await;
     let labels = json!({"pod-security.kubernetes.io/enforce": "restricted"});
     let namespace = json!({"metadata": {"name": NAMESPACE, "labels": labels}});
-    Api::<Namespace>::all(client.clone())
-        .create(
-            &PostParams::default(),
-            &serde_json::from_value(namespace).unwrap(),
-        )
+    create_object(&Api::<Namespace>::all(client.clone()), namespace)
         .await
         .unwrap();
 

@@ -17,6 +17,7 @@ use mesoscloud_operator::runtime::health::Liveness;
 use mesoscloud_operator::runtime::metrics::Metrics;
 use mesoscloud_operator::{apps, controller};
 pub use mesoscloud_support::api_server::{ApiServer, api, install, manifest_objects};
+use mesoscloud_support::objects::patch_object;
 use mesoscloud_support::wait;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -122,9 +123,7 @@ pub async fn merge_patch<K>(api: &Api<K>, name: &str, fields: Value)
 where
     K: Clone + Debug + DeserializeOwned,
 {
-    api.patch(name, &PatchParams::default(), &Patch::Merge(fields))
-        .await
-        .unwrap();
+    patch_object(api, name, fields).await.unwrap();
 }
 
 /// Watches the object of this name until `condition` holds, and returns the object. `what` describes the condition.

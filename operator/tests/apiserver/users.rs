@@ -6,6 +6,7 @@ use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_support::eventually;
+use mesoscloud_support::objects::declared_app;
 use serde_json::{Value, json};
 
 use crate::server::{ApiServer, PATIENCE, apply, cloud, create_namespace, manifest_objects};
@@ -76,10 +77,7 @@ async fn a_variable_is_a_string_or_a_reference_to_a_secret() {
     install_policy(&admin).await;
     let apps = Api::<MarathonApp>::namespaced(admin, "variable-types");
     let stored = async |env: &Value| {
-        let app = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "db"},
-            "spec": {"cloudRef": {"name": "blue"}, "app": {"id": "/db", "env": env}},
-        });
+        let app = declared_app("db", "blue", json!({"id": "/db", "env": env}));
         let params = PatchParams::apply("test").dry_run();
         let applied = apps.patch("db", &params, &Patch::Apply(app)).await;
         applied

@@ -6,30 +6,25 @@ use std::path::Path;
 
 use clap::Parser as _;
 use mesoscloud_operator::command::{Cli, Command, render};
+use mesoscloud_support::manifests::{BASE_SAMPLE, samples, snapshot, snapshot_file};
+use similar::Algorithm;
+use similar::udiff::unified_diff;
 
 #[test]
 fn the_samples_have_the_same_objects() {
-    let package = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut changed = Vec::new();
-    let mut samples = 0;
-    for entry in fs::read_dir(package.join("../manifests")).unwrap() {
-        let sample = entry.unwrap().path();
-        let text = fs::read_to_string(&sample).unwrap_or_default();
-        if !text.contains("\nkind: MesosCloud\n") {
-            continue;
-        }
-        samples += 1;
-        let name = sample.file_name().unwrap();
-        let snapshot = package.join("tests/contract/rendered").join(name);
-        let now = rendered(&sample);
-        if std::env::var_os("UPDATE_GENERATED").is_some() {
-            fs::write(&snapshot, &now).unwrap();
-        }
-        if fs::read_to_string(&snapshot).unwrap_or_default() != now {
-            changed.push(name.to_owned());
+    let manifests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests");
+    let now = |sample: &str| rendered(&manifests.join(sample));
+    if std::env::var_os("UPDATE_GENERATED").is_some() {
+        let base = now(BASE_SAMPLE);
+        fs::write(snapshot_file(BASE_SAMPLE), &base).unwrap();
+        for sample in samples().iter().filter(|sample| *sample != BASE_SAMPLE) {
+            let names = Some((BASE_SAMPLE, sample.as_str()));
+            let diff = unified_diff(Algorithm::Myers, &base, &now(sample), 1, names);
+            fs::write(snapshot_file(sample), diff).unwrap();
         }
     }
-    assert_ne!(samples, 0);
+    let mut changed = samples();
+    changed.retain(|sample| !snapshot_file(sample).exists() || snapshot(sample) != now(sample));
     assert!(
         changed.is_empty(),
         "{changed:?} have other objects: accept them with `UPDATE_GENERATED=1 cargo test --workspace --test contract`, and read `git diff`"

@@ -2,9 +2,8 @@
 
 use std::process::Command;
 
+use mesoscloud_e2e::proxy_pod::environment;
 use mesoscloud_sidecars::haproxy::{Access, Following, Kind, RUN_DIR, Server, config, server_states};
-
-use crate::proxy_lab::program;
 
 #[test]
 fn haproxy_accepts_every_configuration_without_a_warning() {
@@ -58,7 +57,7 @@ fn haproxy_accepts_every_configuration_without_a_warning() {
             }
             std::fs::write(path("haproxy.cfg"), cfg).unwrap();
             let output = Command::new(&*mesoscloud_support::haproxy::HAPROXY)
-                .envs(program::environment(mounted))
+                .envs(environment(mounted))
                 .args(["-c", "-f"])
                 .arg(path("haproxy.cfg"))
                 .output()

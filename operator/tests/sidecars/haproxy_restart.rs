@@ -100,8 +100,8 @@ async fn clients_that_connect_during_a_restart_are_answered() {
         lab.start_haproxy().await;
         for answer in waiting {
             let answer = answer.await.unwrap();
-            let server = answer.as_ref().and_then(|answer| answer.server.clone());
-            assert_eq!(server.as_ref(), Some(&leader), "{answer:?}");
+            let server = answer.as_ref().and_then(|answer| answer.server());
+            assert_eq!(server, Some(leader.as_str()), "{answer:?}");
         }
     }
     let log = lab.read_file("haproxy.log");

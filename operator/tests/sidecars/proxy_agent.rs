@@ -5,7 +5,7 @@ use std::time::Duration;
 use mesoscloud_sidecars::haproxy::{Following, Kind, Server};
 use tokio::time::{Instant, sleep};
 
-use crate::proxy_lab::client::{Client, assert_no_standby};
+use crate::proxy_lab::client::{Client, assert_no_leader, assert_no_standby};
 use crate::proxy_lab::fakes::{Fake, Role};
 use crate::proxy_lab::{LEADER_UP_COMMANDS, Lab, request, request_with};
 
@@ -89,11 +89,7 @@ async fn the_page_of_mesos_stays_with_the_proxy() {
 async fn a_redirect_to_the_leader_leads_to_the_proxy() {
     let lab = Lab::start(Kind::Mesos, 1).await;
     let answer = lab.get("/redirect").await.unwrap();
-    let head = answer.head.to_ascii_lowercase();
-    assert!(
-        head.lines().any(|line| line == "location: //cloud.example"),
-        "{head}"
-    );
+    assert_eq!(answer.header("location"), Some("//cloud.example"));
 }
 
 /// Marathon does not know that the client uses TLS.
@@ -103,9 +99,8 @@ async fn the_address_of_a_new_app_has_the_clients_scheme() {
     for scheme in ["http", "https"] {
         let header = format!("X-Forwarded-Proto: {scheme}\r\n");
         let answer = request_with(lab.port, "POST", "/created", &header).await.unwrap();
-        let location = format!("location: {scheme}://cloud.example/v2/apps/hello");
-        let head = answer.head.to_ascii_lowercase();
-        assert!(head.lines().any(|line| line == location), "{head}");
+        let location = format!("{scheme}://cloud.example/v2/apps/hello");
+        assert_eq!(answer.header("location"), Some(location.as_str()));
     }
 }
 
@@ -116,12 +111,7 @@ async fn a_wrongly_reported_leader_gets_no_requests() {
     // The operator reports a standby as the leader.
     lab.report_leader(Some(2));
     sleep(Duration::from_millis(1500)).await;
-    let counts = client.stop().await;
-    assert_eq!(
-        counts.keys().collect::<Vec<_>>(),
-        ["200 master-0 Leader"],
-        "{counts:?}"
-    );
+    client.stop_expecting("200 master-0 Leader").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -169,12 +159,7 @@ async fn unchanged_servers_stay_up_during_a_reload() {
         lab.wait_until_reloaded(n - 2).await;
         assert!(lab.status.ready().0);
     }
-    let counts = client.stop().await;
-    assert_eq!(
-        counts.keys().collect::<Vec<_>>(),
-        ["200 master-0 Leader"],
-        "{counts:?}"
-    );
+    client.stop_expecting("200 master-0 Leader").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -312,7 +297,7 @@ async fn a_leader_that_becomes_a_standby_between_two_checks_gets_no_requests() {
         for _ in 0..20 {
             let answer = lab.get("/").await.unwrap();
             assert_eq!(
-                (answer.status, answer.server.as_deref()),
+                (answer.status, answer.server()),
                 (503, None),
                 "{round}: {answer:?}"
             );
@@ -343,7 +328,7 @@ async fn a_proxy_adds_forwarding_headers_and_explains_that_nobody_leads() {
     })
     .await;
     let refusal = lab.get("/").await.unwrap();
-    refusal.assert_no_leader();
+    assert_no_leader(&refusal);
     assert_eq!(refusal.body, "No Mesos master leads at the moment.\n");
     let post = request(lab.port, "POST", "/").await.unwrap();
     assert_eq!(post.status, 503);

@@ -153,7 +153,7 @@ async fn without_a_leading_marathon_a_standby_takes_posts() {
     lab.fakes[1].kill().await;
     lab.wait_until("nobody answers", async |lab| {
         let answer = request(lab.port, "POST", "/v2/apps").await;
-        answer.is_some_and(|answer| answer.status == 503 && answer.head.contains("retry-after"))
+        answer.is_some_and(|answer| answer.status == 503 && answer.header("retry-after").is_some())
     })
     .await;
 }

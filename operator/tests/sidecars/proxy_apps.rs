@@ -5,9 +5,11 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use mesoscloud_common::app::routes::AppRoutes;
 use mesoscloud_common::reach::Cluster;
-use mesoscloud_e2e::apps_lab::{Client, Marathon, Proxy, Task, app};
+use mesoscloud_e2e::apps_lab::{Marathon, Task, app};
+use mesoscloud_e2e::proxy_pod::ProxyPod;
 use mesoscloud_sidecars::haproxy::AppsSettings;
 use mesoscloud_support::http;
+use mesoscloud_support::http::raw::Client;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
@@ -28,14 +30,14 @@ fn healthy(tasks: &[Task]) -> Vec<Value> {
 async fn no_get_fails_while_tasks_die_and_haproxy_reloads() {
     let (port, mut tasks) = (free_port(), vec![Task::start("a").await, Task::start("b").await]);
     let marathon = Marathon::start(&[app("/web", port, "HTTP", &healthy(&tasks))]).await;
-    let proxy = Proxy::start(settings(), &marathon.address).await;
+    let proxy = ProxyPod::for_apps(settings(), &marathon.address).await;
     let (is_over, mut clients) = (Arc::new(AtomicBool::new(false)), JoinSet::new());
     let mut counts = Vec::new();
     for (port, keeps_alive) in [
         (port, true),
         (port, false),
-        (proxy.http_port, true),
-        (proxy.http_port, false),
+        (proxy.port, true),
+        (proxy.port, false),
     ] {
         let (is_over, count) = (is_over.clone(), Arc::<AtomicUsize>::default());
         counts.push(count.clone());
@@ -99,15 +101,15 @@ async fn tasks_change_without_a_reload_and_stay_while_their_health_is_unknown() 
     let (port, a, b) = (free_port(), Task::start("a").await, Task::start("b").await);
     let web = |of_a, of_b| app("/web", port, "TCP", &[a.shown(of_a), b.shown(of_b)]);
     let marathon = Marathon::start(&[web(Some(true), None)]).await;
-    let mut proxy = Proxy::start(settings(), &marathon.address).await;
-    let (worker, listings) = (proxy.worker().await, marathon.listings());
+    let mut proxy = ProxyPod::for_apps(settings(), &marathon.address).await;
+    let (worker, listings) = (proxy.worker_pid().await, marathon.listings());
     assert_eq!(proxy.responders(port).await, "a");
     marathon.put(web(Some(false), Some(true)));
     proxy.wait_until_served_by(port, "b").await;
     assert_eq!(marathon.listings(), listings, "only that app was read");
     let is_deleted = async || {
         proxy
-            .command(&format!("show servers state web:{port}:tcp"))
+            .run_command(&format!("show servers state web:{port}:tcp"))
             .await
             .unwrap()
             .matches(" 127.0.0.1:")
@@ -119,7 +121,8 @@ async fn tasks_change_without_a_reload_and_stay_while_their_health_is_unknown() 
     // Another Marathon begins to lead, and the agent is restarted meanwhile.
     marathon.set_away(true);
     marathon.put(web(None, None));
-    proxy.restart_agent().await;
+    proxy.kill_agent().await;
+    proxy.start_agent();
     proxy
         .wait_until("the proxy is ready", async || proxy.status.ready().0)
         .await;
@@ -127,11 +130,12 @@ async fn tasks_change_without_a_reload_and_stay_while_their_health_is_unknown() 
     marathon.set_away(false);
     proxy.routes("/web", |routes| routes.tasks == 1).await;
     assert_eq!(proxy.responders(port).await, "b");
-    assert_eq!(proxy.worker().await, worker);
+    assert_eq!(proxy.worker_pid().await, worker);
 
     marathon.put(web(Some(true), Some(false)));
     proxy.wait_until_served_by(port, "a").await;
-    proxy.restart_haproxy().await;
+    proxy.kill_haproxy().await;
+    proxy.start_haproxy().await;
     proxy.wait_until_served_by(port, "a").await;
     assert!(
         proxy
@@ -177,10 +181,11 @@ async fn hosts_and_ports_lead_to_the_oldest_app_that_claims_them() {
         labelled(&api, "3", occupied.local_addr().unwrap().port(), path),
     ];
     let marathon = Marathon::start(&apps).await;
-    let mut proxy = Proxy::start(settings(), &marathon.address).await;
+    let mut proxy = ProxyPod::for_apps(settings(), &marathon.address).await;
     // The older app is updated, and an agent starts that has not seen its creation.
     marathon.put(labelled(&old, "4", port, host));
-    proxy.restart_agent().await;
+    proxy.kill_agent().await;
+    proxy.start_agent();
     let refusals = proxy.routes("/shop/new", |_| true).await.refusals.join("; ");
     assert!(
         refusals.contains("the host shop.example belongs to the app /shop/old"),
@@ -195,7 +200,7 @@ async fn hosts_and_ports_lead_to_the_oldest_app_that_claims_them() {
         ("new.shop.example", "/api", Some("new")),
         ("shop.example.org", "/", None),
     ] {
-        let found = Client::new(proxy.http_port).get(host, path).await;
+        let found = Client::new(proxy.port).get(host, path).await;
         // HAProxy may refuse a host with a slash, but it must not take it for a path.
         let found = found
             .as_deref()
@@ -214,7 +219,7 @@ async fn hosts_and_ports_lead_to_the_oldest_app_that_claims_them() {
 async fn a_request_waits_if_all_tasks_die_before_the_proxy_knows_their_successors() {
     let (port, mut tasks) = (free_port(), vec![Task::start("a").await, Task::start("b").await]);
     let marathon = Marathon::start(&[app("/web", port, "HTTP", &healthy(&tasks))]).await;
-    let proxy = Proxy::start(settings(), &marathon.address).await;
+    let proxy = ProxyPod::for_apps(settings(), &marathon.address).await;
     // First with the servers of the configuration, then with those that the agent has added.
     for names in [["c", "d"], ["e", "f"]] {
         tasks.clear();
@@ -241,7 +246,7 @@ async fn a_port_leads_to_the_same_listener_of_a_former_task_when_the_ports_are_r
     let task = json!({"id": "t", "host": "localhost", "ports": [first.port, second.port], "state": "TASK_RUNNING", "version": "1"});
     let web = |version: &str, ports: &[u16]| json!({"id": "/web", "version": version, "versionInfo": {"lastConfigChangeAt": version}, "ports": ports, "tasks": [task]});
     let marathon = Marathon::start(&[web("1", &[one, two])]).await;
-    let proxy = Proxy::start(settings(), &marathon.address).await;
+    let proxy = ProxyPod::for_apps(settings(), &marathon.address).await;
     for (version, ports) in [("2", &[two, one][..]), ("3", &[new, two, one]), ("4", &[two])] {
         marathon.put(web(version, ports));
         let is_laid_out = |routes: &AppRoutes| routes.ports.values().eq(ports);
@@ -260,7 +265,7 @@ async fn a_task_of_an_external_cluster_has_to_be_in_an_allowed_network() {
     let port = free_port();
     let apps = [app("/web", port, "TCP", &[task.shown(Some(true))])];
     let marathon = Marathon::start(&apps).await;
-    let proxy = Proxy::start(AppsSettings { reach, ..settings() }, &marathon.address).await;
+    let proxy = ProxyPod::for_apps(AppsSettings { reach, ..settings() }, &marathon.address).await;
     let routes = proxy.routes("/web", |_| true).await;
     assert!(
         routes.tasks == 0 && routes.refusals[0].contains("is a loopback"),
@@ -268,7 +273,7 @@ async fn a_task_of_an_external_cluster_has_to_be_in_an_allowed_network() {
     );
     assert!(
         !proxy
-            .command(&format!("show servers state web:{port}:tcp"))
+            .run_command(&format!("show servers state web:{port}:tcp"))
             .await
             .unwrap()
             .contains(" 127.0.0.1:")

@@ -40,7 +40,7 @@ async fn other_sites_cannot_make_changes_without_marathons_consent() {
         let lines: String = headers.iter().flat_map(|header| [header, "\r\n"]).collect();
         let response = request_with(lab.port, method, "/headers", &lines).await.unwrap();
         assert_eq!(response.status, expected, "{method} {headers:?}");
-        assert_eq!(response.server.is_some(), expected == 200, "{response:?}");
+        assert_eq!(response.server().is_some(), expected == 200, "{response:?}");
         // Marathon needs them for its own decision.
         for header in headers.iter().chain(&["Host: cloud.example"]) {
             let is_forwarded = response

@@ -196,10 +196,7 @@ async fn a_marathon_that_answers_502_gets_no_requests() {
     };
     let (answer, ()) = tokio::join!(lab.get("/"), next_leads);
     let answer = answer.unwrap();
-    assert_eq!(
-        (answer.status, answer.server.as_deref()),
-        (200, Some("marathon-1"))
-    );
+    assert_eq!((answer.status, answer.server()), (200, Some("marathon-1")));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use crate::PATIENCE;
-use crate::proxy_lab::client::{Client, assert_no_standby};
+use crate::proxy_lab::client::{Client, assert_no_leader, assert_no_standby};
 use crate::proxy_lab::fakes::Role;
 use crate::proxy_lab::{LEADER_UP_COMMANDS, Lab, request};
 
@@ -38,7 +38,7 @@ async fn a_held_request_is_refused_after_the_hold_timeout() {
             took < Duration::from_millis(1600),
             "the request was held more than once: {took:?}"
         );
-        answer.assert_no_leader();
+        assert_no_leader(&answer);
         let body = if method == "HEAD" {
             ""
         } else {
@@ -60,7 +60,7 @@ async fn a_request_that_must_not_be_repeated_is_refused_at_once() {
         let answer = request(lab.port, method, "/once").await.unwrap();
         let took = begun.elapsed();
         assert!(took < Duration::from_secs(1), "{method}: {took:?}");
-        answer.assert_no_leader();
+        assert_no_leader(&answer);
     }
     assert!(lab.fakes.iter().all(|fake| fake.posts().is_empty()));
     lab.fakes[1].set_role(Role::Leader);
@@ -107,7 +107,7 @@ async fn held_requests_are_limited_and_the_next_leader_serves_them_all() {
     .await;
     for _ in 0..TOO_MANY {
         let answer = lab.get("/").await.unwrap();
-        answer.assert_no_leader();
+        assert_no_leader(&answer);
     }
     assert_eq!(
         lab.metric("mesoscloud_proxy_holds_total{outcome=\"Refused\"} "),
@@ -146,7 +146,7 @@ async fn without_the_agent_haproxy_finds_the_leader_or_reports_that_nobody_leads
         println!("{method} while nobody leads: {:?}", begun.elapsed());
         // HAProxy tries ten times, with 0.3 s between two tries.
         assert!(begun.elapsed() < Duration::from_secs(4), "{:?}", begun.elapsed());
-        answer.assert_no_leader();
+        assert_no_leader(&answer);
     }
 }
 

@@ -3,35 +3,12 @@
 use std::time::Duration;
 
 use mesoscloud_sidecars::haproxy::Kind;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::proxy_lab::Lab;
 use crate::proxy_lab::fakes::Role;
-
-/// Reads an answer without keeping it. Fails unless it is a complete one with the status 200.
-async fn read(port: u16, path: &str) -> Result<(), String> {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
-    let request = format!("GET {path} HTTP/1.1\r\nHost: cloud.example\r\nConnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.unwrap();
-    let mut head = Vec::new();
-    while !head.ends_with(b"\r\n\r\n") {
-        head.push(stream.read_u8().await.map_err(|_| "no answer")?);
-    }
-    let head = String::from_utf8(head).unwrap().to_ascii_lowercase();
-    let size = head
-        .lines()
-        .find_map(|line| line.strip_prefix("content-length: "));
-    let expected: u64 = size.ok_or("no length")?.parse().unwrap();
-    let read = tokio::io::copy(&mut stream, &mut tokio::io::sink()).await;
-    match (head.starts_with("http/1.1 200 "), read) {
-        (true, Ok(size)) if size == expected => Ok(()),
-        (_, read) => Err(format!("{read:?} of {head}")),
-    }
-}
+use crate::proxy_lab::{Lab, request};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leaders_of_a_large_estate_die_and_no_request_fails() {
@@ -45,9 +22,10 @@ async fn leaders_of_a_large_estate_die_and_no_request_fails() {
             let (mut answers, mut slowest) = (0, Duration::ZERO);
             while !*stopped.borrow() {
                 let begun = Instant::now();
-                read(port, path)
-                    .await
-                    .unwrap_or_else(|error| panic!("{path}: {error}"));
+                let reply = request(port, "GET", path).await.expect(path);
+                assert_eq!(reply.status, 200, "{path}: {:?}", reply.headers);
+                // The client has compared it with the body.
+                assert!(reply.header("content-length").is_some(), "{path}");
                 answers += 1;
                 slowest = slowest.max(begun.elapsed());
             }

@@ -78,7 +78,7 @@ async fn a_proxy_answers_its_users_over_tls() {
     let refused = request(&lab, &trusted, "wrong").await.unwrap_err();
     assert!(refused.contains("401"), "{refused}");
     assert!(
-        lab.get("/").await.is_none_or(|answer| answer.server.is_none()),
+        lab.get("/").await.is_none_or(|answer| answer.server().is_none()),
         "a request without TLS must not reach a server"
     );
 

@@ -13,9 +13,9 @@ use tokio::io::{AsyncReadExt as _, copy};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
 
-use super::cluster::CLOUDS;
 use super::large::noise;
 use super::state::Site;
+use crate::cluster::objects::CLOUDS;
 use crate::{printed, told};
 
 fn endpoint(port: u16) -> String {
@@ -24,7 +24,7 @@ fn endpoint(port: u16) -> String {
 
 /// Runs a command with the server's address and credentials in its variables, and with these instead.
 async fn with_variables(site: &Site, s3: &S3, arguments: &[&str], variables: &[(&str, &str)]) -> Output {
-    let mut command = site.cluster.command_without_file(arguments);
+    let mut command = site.cluster.command(arguments);
     command
         .env("AWS_ENDPOINT_URL", endpoint(s3.port))
         .envs(CREDENTIALS);

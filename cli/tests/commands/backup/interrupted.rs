@@ -4,9 +4,10 @@
 use serde_json::json;
 use zookeeper_client::Acls;
 
-use super::cluster::{APPS, marathon_app};
+use super::cluster::marathon_app;
 use super::create;
 use super::state::Site;
+use crate::cluster::objects::APPS;
 use crate::{printed, told};
 
 const ARCHIVED: [(&str, &str); 2] = [("web", "first"), ("db", "first")];

@@ -10,8 +10,9 @@ use serde_json::json;
 use tokio::process::{Child, Command};
 use zookeeper_client::{Acls, Client};
 
-use super::cluster::{Cluster, cloud};
+use super::cluster::cloud;
 use super::{PATIENCE, content, create, remove};
+use crate::cluster::Cluster;
 use crate::{printed, told};
 
 /// How many nodes of almost a megabyte there are. Compressing them takes long enough for an interruption.
@@ -38,14 +39,14 @@ async fn fill(zookeeper: &ZooKeeper, nodes: u64) -> (Cluster, Client) {
     for (node, data) in nodes.iter().enumerate() {
         create(&client, &format!("/chronos/{node}"), data, Acls::anyone_all()).await;
     }
-    let cluster = Cluster::start(zookeeper, cloud("cloud", json!({}))).await;
+    let cluster = Cluster::with_zookeeper(zookeeper, cloud("cloud", json!({}))).await;
     (cluster, client)
 }
 
 /// Starts a backup, and waits until it writes the archive, which has no name yet.
 async fn begin(cluster: &Cluster, file: &Path) -> (Child, PathBuf) {
-    let mut backup = cluster.command(&["backup"], file);
-    let backup = backup.stderr(Stdio::piped()).spawn().unwrap();
+    let mut backup = cluster.command(&["backup"]);
+    let backup = backup.arg(file).stderr(Stdio::piped()).spawn().unwrap();
     let unfinished = eventually("the archive is written", PATIENCE, async || {
         let mut files = cluster.folder.path().read_dir().unwrap();
         let name = |file: &PathBuf| file.file_name().unwrap().to_str().unwrap().starts_with('.');
@@ -91,8 +92,8 @@ async fn a_full_disk_is_named_and_nothing_is_half_restored() {
     let (file, before) = (cluster.file("cloud.tar.gz"), content(&client).await);
     // No file can have more than half a megabyte.
     let run = async |arguments: &[&str]| {
-        let command = cluster.command(arguments, &file);
-        let command = command.as_std();
+        let mut command = cluster.command(arguments);
+        let command = command.arg(&file).as_std();
         let limit = r#"trap "" XFSZ; ulimit -f 512; exec "$0" "$@""#;
         let mut limited = Command::new("/bin/sh");
         limited

@@ -1,7 +1,6 @@
 //! A restore says what it will change, and loses nothing unasked.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::process::Stdio;
 
 use base64::Engine as _;
@@ -9,9 +8,11 @@ use base64::engine::general_purpose::STANDARD;
 use mesoscloud_support::eventually;
 use serde_json::{Value, json};
 
-use super::cluster::{APPS, CLOUDS, SETS, marathon_app, merge};
+use super::cluster::marathon_app;
 use super::state::Site;
 use super::{MARATHON, PATIENCE, create};
+use crate::cluster::api::merge;
+use crate::cluster::objects::{APPS, CLOUDS, SETS};
 use crate::{printed, told};
 
 const WEB: [(&str, &str); 1] = [("web", "first")];
@@ -87,8 +88,9 @@ async fn what_marathon_writes_until_it_stops_counts() {
     for arguments in [&["restore"][..], &["restore", "--replace"]] {
         site.hold("a", &[]).await;
         linger(json!(true));
-        let mut restore = site.cluster.command(arguments, &site.file);
+        let mut restore = site.cluster.command(arguments);
         let restore = restore
+            .arg(&site.file)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
@@ -317,7 +319,7 @@ async fn an_archive_passes_through_pipes() {
     );
     std::fs::write(&site.file, saved.stdout).unwrap();
     site.empty().await;
-    let mut restore = site.cluster.command(&["restore"], Path::new("-"));
+    let mut restore = site.cluster.command(&["restore", "-"]);
     printed(
         &restore
             .stdin(std::fs::File::open(&site.file).unwrap())

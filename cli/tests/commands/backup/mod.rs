@@ -2,7 +2,6 @@
 
 mod bucket;
 mod cluster;
-mod forwarding;
 mod interrupted;
 mod large;
 mod losses;
@@ -28,7 +27,10 @@ use tokio::process::Command;
 use tokio::time::sleep;
 use zookeeper_client::{Acls, Client, CreateMode};
 
-use self::cluster::{APPS, CLOUDS, Cluster, SETS, cloud, marathon_app, merge};
+use self::cluster::{cloud, marathon_app};
+use crate::cluster::Cluster;
+use crate::cluster::api::merge;
+use crate::cluster::objects::{APPS, CLOUDS, SETS};
 use crate::{printed, told};
 
 const MARATHON: &str = "/marathon/my_marathon";
@@ -113,7 +115,7 @@ async fn an_estate_gets_its_nodes_and_their_acls_back() {
         .await
         .unwrap();
     let before = content(&client).await;
-    let cluster = Cluster::start(&zookeeper, estate()).await;
+    let cluster = Cluster::with_zookeeper(&zookeeper, estate()).await;
     let file = cluster.file("estate.tar.gz");
     let saved = printed(&cluster.run(&["backup"], &file).await);
     assert!(
@@ -188,7 +190,7 @@ async fn a_backup_has_what_there_was_at_one_moment() {
             }
         }
     });
-    let cluster = Cluster::start(&zookeeper, cloud("cloud", json!({}))).await;
+    let cluster = Cluster::with_zookeeper(&zookeeper, cloud("cloud", json!({}))).await;
     for backup in 0..3 {
         let file = cluster.file(&format!("{backup}.tar.gz"));
         printed(&cluster.run(&["backup"], &file).await);
@@ -210,7 +212,7 @@ async fn apps_are_replaced_only_on_demand_and_an_interrupted_restore_is_finished
     create(&client, "/chronos/state", "jobs", Acls::anyone_all()).await;
     let mut objects = cloud("cloud", json!({"marathon": {"implementation": "MesosCloud"}}));
     objects.extend([marathon_app("web"), marathon_app("db")]);
-    let cluster = Cluster::start(&zookeeper, objects).await;
+    let cluster = Cluster::with_zookeeper(&zookeeper, objects).await;
     let (file, before) = (cluster.file("cloud.tar.gz"), content(&client).await);
     printed(&cluster.run(&["backup"], &file).await);
 
@@ -225,7 +227,11 @@ async fn apps_are_replaced_only_on_demand_and_an_interrupted_restore_is_finished
     // No Marathon leads, so this waits, and is killed.
     let set = format!("{SETS}/cloud-marathon");
     cluster.change(|objects| objects.get_mut(&set).unwrap()["broken"] = json!(true));
-    let mut first = cluster.command(&["restore", "--replace"], &file).spawn().unwrap();
+    let mut first = cluster
+        .command(&["restore", "--replace"])
+        .arg(&file)
+        .spawn()
+        .unwrap();
     let restored = async || (content(&client).await == before).then_some(());
     eventually("the nodes are restored", PATIENCE, restored).await;
     let starts = async || (cluster.get(&set)?["spec"]["replicas"] == 2).then_some(());
@@ -282,7 +288,7 @@ async fn a_cloud_is_created_under_another_name() {
         json!({"masters": {"replicas": 5}, "marathon": {"implementation": "MesosCloud"}}),
     );
     objects.push(marathon_app("web"));
-    let cluster = Cluster::start(&zookeeper, objects).await;
+    let cluster = Cluster::with_zookeeper(&zookeeper, objects).await;
     let (file, before) = (cluster.file("cloud.tar.gz"), content(&client).await);
     printed(&cluster.run(&["backup"], &file).await);
     remove(&client, before.keys()).await;
@@ -309,7 +315,7 @@ async fn a_broken_archive_restores_nothing() {
     let zookeeper = ZooKeeper::start().await;
     let client = zookeeper.client().await;
     create(&client, "/chronos/state", "jobs", Acls::anyone_all()).await;
-    let cluster = Cluster::start(&zookeeper, cloud("cloud", json!({}))).await;
+    let cluster = Cluster::with_zookeeper(&zookeeper, cloud("cloud", json!({}))).await;
     let nowhere = cluster.run(&["backup"], Path::new("/nowhere/cloud.tar.gz")).await;
     assert!(
         told(&nowhere).contains("/nowhere cannot be written to"),

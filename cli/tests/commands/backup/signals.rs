@@ -9,7 +9,9 @@ use serde_json::json;
 use tokio::process::{Child, Command};
 use tokio::task::spawn_blocking;
 
-use super::cluster::{Cluster, PODS, cloud};
+use super::cluster::cloud;
+use crate::cluster::Cluster;
+use crate::cluster::objects::PODS;
 use crate::told;
 
 async fn send(signal: &str, program: &Child) {
@@ -27,11 +29,11 @@ async fn a_signal_ends_a_restore_that_has_read_a_claim_or_waits_for_its_input() 
         "/apis/batch/v1/namespaces/estate/cronjobs/cloud-backup".to_owned(),
         json!({"metadata": {"name": "cloud-backup"}, "spec": {"schedule": "0 3 * * *", "jobTemplate": job}}),
     ));
-    let cluster = Cluster::start(&zookeeper, objects).await;
+    let cluster = Cluster::with_zookeeper(&zookeeper, objects).await;
     for signal in ["INT", "TERM"] {
         // One pod has listed the claim and is deleted. The creation of the next one gets no response.
         cluster.writes.left.store(3, Ordering::SeqCst);
-        let mut command = cluster.command_without_file(&["restore", "--latest"]);
+        let mut command = cluster.command(&["restore", "--latest"]);
         let mut restore = command.stderr(Stdio::piped()).spawn().unwrap();
         tokio::select! {
             () = cluster.writes.are_over.notified() => send(signal, &restore).await,
@@ -46,7 +48,7 @@ async fn a_signal_ends_a_restore_that_has_read_a_claim_or_waits_for_its_input() 
     }
 
     let (input, mut pipe) = std::io::pipe().unwrap();
-    let mut command = cluster.command_without_file(&["restore", "-"]);
+    let mut command = cluster.command(&["restore", "-"]);
     let restore = command.stdin(input).stderr(Stdio::piped()).spawn().unwrap();
     // A gzip header, followed by more empty blocks than a pipe holds: once they are written, the command is reading.
     let start = [

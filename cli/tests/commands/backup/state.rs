@@ -8,8 +8,10 @@ use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use zookeeper_client::{Acls, Client, CreateMode};
 
-use super::cluster::{CLOUDS, Cluster, SETS, cloud};
+use super::cluster::cloud;
 use super::{MARATHON, content, remove};
+use crate::cluster::Cluster;
+use crate::cluster::objects::{CLOUDS, SETS};
 use crate::printed;
 
 /// A cloud, its ZooKeeper, and a place for an archive.
@@ -25,7 +27,7 @@ impl Site {
         let zookeeper = ZooKeeper::start().await;
         let mut spec = spec;
         spec["marathon"] = json!({"implementation": "MesosCloud"});
-        let cluster = Cluster::start(&zookeeper, [cloud("cloud", spec), others].concat()).await;
+        let cluster = Cluster::with_zookeeper(&zookeeper, [cloud("cloud", spec), others].concat()).await;
         Self {
             client: zookeeper.client().await,
             file: cluster.file("cloud.tar.gz"),

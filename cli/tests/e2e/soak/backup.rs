@@ -8,11 +8,11 @@ use kube::api::{DeleteParams, ListParams};
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::cloud::fixed_node_ports;
 use mesoscloud_e2e::command::kubectl;
-use mesoscloud_e2e::http::{get, request};
 use mesoscloud_e2e::marathon::{Marathon, Task, web_app};
 use mesoscloud_e2e::node::load_image;
 use mesoscloud_e2e::wait::{eventually, wait_for_object};
 use mesoscloud_e2e::{Cloud, Context as _, Fixture, Result, docker, operator, test};
+use mesoscloud_support::http::{get, request};
 use serde_json::{Value, json};
 
 use crate::mesos_anywhere;
@@ -49,7 +49,7 @@ fn a_cloud_is_restored_while_its_app_runs_and_under_another_name() -> Result {
         let task = declare(&cloud, marathon).await?;
         let before = eventually("all apps are there", async || {
             let apps = apps(&address).await?;
-            let deployments = get(&address, "/v2/deployments").await?.json();
+            let deployments = get(&address, "/v2/deployments").await?.json_or_null();
             let is_complete = apps.len() == 1001 && deployments == json!([]);
             Ok(if is_complete {
                 Ok(apps)
@@ -142,7 +142,7 @@ async fn wait_until_ready(cloud: &Cloud) -> Result {
 
 /// All apps as Marathon shows them, without what it computes.
 async fn apps(address: &str) -> Result<Vec<Value>> {
-    let mut answer = get(address, "/v2/apps").await?.expect(&[200])?.json();
+    let mut answer = get(address, "/v2/apps").await?.expect(&[200])?.json_or_null();
     let mut apps: Vec<Value> = serde_json::from_value(answer["apps"].take())?;
     for app in apps.iter_mut().filter_map(Value::as_object_mut) {
         app.retain(|field, _| !COMPUTED.contains(&field.as_str()));

@@ -7,12 +7,12 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{DeleteParams, PostParams};
 use mesoscloud_crds::status::Leader;
 use mesoscloud_e2e::cluster::ignore_not_found;
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::SAMPLE_MARATHON;
 use mesoscloud_e2e::marathon_app::{ServedApp, kill_task, wait_for};
 use mesoscloud_e2e::requests::Requests;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Cloud, Context as _, Fixture, Goals, MARATHON, Result, SAMPLE_NAMESPACE, docker, node};
+use mesoscloud_support::http::get;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -155,7 +155,9 @@ async fn time_new_tasks(app: &ServedApp, goals: &mut Goals) -> Result {
         }
         let responded = Timestamp::now();
         app.wait_until_served(2).await?;
-        let shown = get(MARATHON, &format!("/v2/apps{}", app.id)).await?.json();
+        let shown = get(MARATHON, &format!("/v2/apps{}", app.id))
+            .await?
+            .json_or_null();
         let tasks = shown["app"]["tasks"].as_array().into_iter().flatten();
         let passed = tasks.filter_map(|task| task["healthCheckResults"][0]["firstSuccess"].as_str());
         let healthy: Timestamp = passed.max().context("a check has passed")?.parse()?;

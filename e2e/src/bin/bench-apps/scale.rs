@@ -4,10 +4,12 @@ use std::collections::VecDeque;
 use std::process::Stdio;
 use std::time::Duration;
 
-use mesoscloud_e2e::apps_lab::{Client, Marathon, Proxy, Task, app};
+use mesoscloud_e2e::apps_lab::{Marathon, Task, app};
+use mesoscloud_e2e::proxy_pod::ProxyPod;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Context as _, Error, Goals, Result};
 use mesoscloud_support::free_port;
+use mesoscloud_support::http::raw::Client;
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 use tokio::process::Command;
@@ -38,7 +40,7 @@ struct Measured {
 
 /// Runs a proxy until its standard input is closed.
 pub async fn run_proxy(marathon: &str) -> Result {
-    let _proxy = Proxy::start(settings(), marathon).await;
+    let _proxy = ProxyPod::for_apps(settings(), marathon).await;
     tokio::io::stdin().read_to_end(&mut Vec::new()).await?;
     Ok(())
 }

@@ -3,7 +3,8 @@
 
 use std::fs::write;
 
-use mesoscloud_e2e::apps_lab::{Marathon, Proxy, app};
+use mesoscloud_e2e::apps_lab::{Marathon, app};
+use mesoscloud_e2e::proxy_pod::ProxyPod;
 use mesoscloud_e2e::{Context as _, Goals, Result, command};
 use mesoscloud_support::haproxy::HAPROXY;
 use mesoscloud_support::{Program, free_port};
@@ -57,12 +58,12 @@ pub async fn measure(goals: &mut Goals) -> Result {
     });
     let marathon =
         Marathon::start(&[app("/tcp", tcp, "TCP", &tasks), app("/web", http, "HTTP", &tasks)]).await;
-    let proxy = Proxy::start(settings(), &marathon.address).await;
+    let proxy = ProxyPod::for_apps(settings(), &marathon.address).await;
 
     for (what, ours, theirs) in [
         ("a service port in TCP mode", tcp, static_tcp),
         ("a service port in HTTP mode", http, static_http),
-        ("the HTTP port", proxy.http_port, static_http),
+        ("the HTTP port", proxy.port, static_http),
     ] {
         let (rate, ratio) = compare(ours, theirs).await?;
         let result = format!("{what}: {rate:.0} requests a second, {ratio:.2} of a static configuration");

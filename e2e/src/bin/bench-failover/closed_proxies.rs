@@ -3,8 +3,8 @@
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use mesoscloud_e2e::cluster::ignore_not_found;
-use mesoscloud_e2e::http::User;
 use mesoscloud_e2e::{Cloud, Result};
+use mesoscloud_support::http::User;
 use serde_json::json;
 
 /// Secret with the passwords of the users.
@@ -34,7 +34,7 @@ pub async fn close(cloud: &Cloud) -> Result<User> {
     }
     let proxies = json!({"users": {"name": USERS}, "certificate": {"name": CERTIFICATE}});
     cloud.patch_spec(&json!({"proxies": proxies})).await?;
-    User::new(name, password, certified.cert.der().clone())
+    Ok(User::new(name, password, certified.cert.der().clone())?)
 }
 
 /// Removes the passwords and HTTPS again.

@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use mesoscloud_e2e::cloud::{CONDITION_TIMEOUT, MESOS_NODE_PORT, fixed_node_ports};
-use mesoscloud_e2e::http::Answer;
 use mesoscloud_e2e::load::{Leader, MESOS_PROXY, Outcome, Target};
 use mesoscloud_e2e::{Cloud, Cluster, Context as _, Result, command, docker, estate, operator};
+use mesoscloud_support::http::Reply;
 use serde_json::json;
 
 /// Interval of the requests. The next master is elected when the session of the dead one ends, after ten seconds, and a proxy lets a thousand
@@ -79,12 +79,12 @@ async fn wait_for_masters(cloud: &Cloud) -> Result {
 }
 
 /// The proxy names the server that it asked by its address, which is also in the master's own id.
-fn classify(answer: &Answer, _cloud: &str) -> Outcome {
-    let server = answer.header("x-mesoscloud-server");
+fn classify(answer: &Reply, _cloud: &str) -> Outcome {
+    let server = answer.server().unwrap_or_default();
     if answer.status == 503 {
         return Outcome::Unavailable;
     }
-    let state = answer.json();
+    let state = answer.json_or_null();
     let text = |key: &str| state[key].as_str().unwrap_or_default().to_owned();
     let (pid, leader) = (text("pid"), text("leader"));
     if answer.status == 200 && pid == leader && pid == format!("master@{server}") {

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use k8s_openapi::api::core::v1::Node;
-use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client};
 use mesoscloud_e2e::{Cluster, Context as _, Result};
 use mesoscloud_support::api_server::ApiServer;
+use mesoscloud_support::objects::{create_object, patch_object};
 use mesoscloud_support::zookeeper::{Settings, ZooKeeper};
 use serde_json::json;
 use tokio::process::{Child, Command};
@@ -108,11 +108,8 @@ async fn create_node(client: &Client) -> Result {
         "metadata": {"name": "node", "labels": {"kubernetes.io/os": "linux", "kubernetes.io/hostname": "node"}},
         "status": {"conditions": [{"type": "Ready", "status": "True"}]},
     });
-    nodes
-        .create(&PostParams::default(), &serde_json::from_value(node)?)
-        .await?;
+    create_object(&nodes, node).await?;
     // The API server gives each new node a taint, which only the node controller would remove when the node is ready.
-    let taints = Patch::Merge(json!({"spec": {"taints": null}}));
-    nodes.patch("node", &PatchParams::default(), &taints).await?;
+    patch_object(&nodes, "node", json!({"spec": {"taints": null}})).await?;
     Ok(())
 }

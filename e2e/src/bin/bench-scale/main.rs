@@ -16,7 +16,8 @@ use clap::Parser;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use mesoscloud_crds::status::MesosCloudStatus;
 use mesoscloud_e2e::wait::eventually;
-use mesoscloud_e2e::{Cloud, Error, Result, http};
+use mesoscloud_e2e::{Cloud, Error, Result};
+use mesoscloud_support::http;
 use serde_json::json;
 
 use self::control_plane::ControlPlane;
@@ -161,7 +162,7 @@ async fn wait_until_ready(cloud: &Cloud) -> Result {
 /// Waits until the operator's metrics show that it has processed every cloud since its start.
 async fn wait_for_start(count: usize) -> Result {
     eventually("the operator knows that every cloud is ready", async || {
-        let metrics = http::get("127.0.0.1:9100", "/metrics").await?.text();
+        let metrics = http::get("127.0.0.1:9100", "/metrics").await?.body;
         let is_ready = |line: &&str| line.starts_with("mesoscloud_cloud_ready{") && line.ends_with(" 1");
         let ready = metrics.lines().filter(is_ready).count();
         Ok((ready == count).then_some(()).ok_or(format!("{ready} are")))

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::stream::iter;
 use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::autoscaling::v2::HorizontalPodAutoscaler;
-use kube::api::{DeleteParams, ListParams, LogParams, PostParams};
+use kube::api::{DeleteParams, ListParams, LogParams};
 use mesoscloud_crds::{MarathonApp, MarathonAppStatus};
 use mesoscloud_e2e::cloud::fixed_node_ports;
 use mesoscloud_e2e::cluster::ignore_not_found;
@@ -15,6 +15,7 @@ use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::operator::{AuditLog, Request, provoke_repair};
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Context as _, Error, Result, test};
+use mesoscloud_support::objects::create_object;
 use serde_json::json;
 
 use crate::assert_contains_all;
@@ -41,9 +42,7 @@ fn a_horizontal_pod_autoscaler_scales_an_app() -> Result {
                 "metric": {"name": "requests"}, "target": {"type": "AverageValue", "averageValue": "100"},
             }}],
         }});
-        scalers
-            .create(&PostParams::default(), &serde_json::from_value(scaler)?)
-            .await?;
+        create_object(&scalers, scaler).await?;
         wait_for(&apps, "declared", "Ready", "AppReady", 2).await?;
         Ok(())
     })
@@ -73,7 +72,7 @@ fn a_thousand_apps_at_rest_cause_no_requests() -> Result {
                 });
                 let apps = &apps;
                 async move {
-                    apps.create(&PostParams::default(), &serde_json::from_value(app)?).await?;
+                    create_object(apps, app).await?;
                     Ok::<_, Error>(())
                 }
             });

@@ -2,19 +2,19 @@
 //! and that a restored Marathon runs the apps.
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
-use kube::api::PostParams;
 use mesoscloud_e2e::cloud::{MARATHON_NODE_PORT, fixed_node_ports, small_spec};
-use mesoscloud_e2e::command::kubectl;
-use mesoscloud_e2e::http::get;
+use mesoscloud_e2e::command::kubectl_in;
 use mesoscloud_e2e::marathon::{Marathon, web_app};
 use mesoscloud_e2e::marathon_app::wait_for;
+use mesoscloud_e2e::reader::Reader;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Cloud, Context as _, Result, SAMPLE_NAME, docker, test};
+use mesoscloud_support::http::get;
+use mesoscloud_support::objects::create_object;
 use mesoscloud_support::s3::{CREDENTIALS, S3};
 use serde_json::{Value, json};
 
 use crate::assert_contains_all;
-use crate::emergencies::Reader;
 
 const PAGE: &str = include_str!("../../../../docs/backup.md");
 
@@ -31,7 +31,7 @@ fn a_deleted_namespace_comes_back_from_the_bucket() -> Result {
         spec["proxies"] = json!({"service": fixed_node_ports()});
         let cloud = fixture.run_small_cloud(SAMPLE_NAME, spec).await?;
         let (reader, marathon) = (
-            Reader::new(fixture, &cloud).await?,
+            Reader::in_emergency(&cloud).await?,
             Marathon::at_node_port(&fixture.cluster).await?,
         );
         declare(&cloud, "first").await?;
@@ -82,15 +82,7 @@ fn a_deleted_namespace_comes_back_from_the_bucket() -> Result {
         for (id, before) in tasks {
             marathon.wait_for_healthy_task(id, Some(&before.id)).await?;
         }
-        wait_for(
-            &cloud.cluster.api(&cloud.namespace),
-            "web",
-            "Ready",
-            "AppReady",
-            1,
-        )
-        .await
-        .map(drop)
+        wait_for_web(&cloud).await
     })
 }
 
@@ -104,13 +96,11 @@ fn an_archive_on_a_claim_is_restored_and_git_wins() -> Result {
             "metadata": {"name": "archives"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
         });
         let claims = fixture.cluster.api::<PersistentVolumeClaim>(&cloud.namespace);
-        claims
-            .create(&PostParams::default(), &serde_json::from_value(claim)?)
-            .await?;
+        create_object(&claims, claim).await?;
         cloud.create(&small_spec(spec)).await?;
         cloud.wait_until_settled().await?;
         let (reader, marathon) = (
-            Reader::new(fixture, &cloud).await?,
+            Reader::in_emergency(&cloud).await?,
             Marathon::at_node_port(&fixture.cluster).await?,
         );
         declare(&cloud, "first").await?;
@@ -139,7 +129,7 @@ fn an_archive_on_a_claim_is_restored_and_git_wins() -> Result {
         );
         let address = format!("{}:{}", fixture.cluster.node_address().await?, MARATHON_NODE_PORT);
         eventually("Marathon has what the MarathonApp says", async || {
-            let app = get(&address, "/v2/apps/web").await?.json();
+            let app = get(&address, "/v2/apps/web").await?.json_or_null();
             Ok((app["app"]["env"]["RELEASE"] == "second")
                 .then_some(())
                 .ok_or(app.to_string()))
@@ -175,25 +165,15 @@ async fn declare(cloud: &Cloud, release: &str) -> Result {
         "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web"},
         "spec": {"cloudRef": {"name": cloud.name}, "drift": "Correct", "app": definition},
     });
-    let applied = kubectl(&["apply", "-n", &cloud.namespace, "-f", "-"], &app.to_string()).await?;
-    assert!(applied.status.success(), "{applied:?}");
-    wait_for(
-        &cloud.cluster.api(&cloud.namespace),
-        "web",
-        "Ready",
-        "AppReady",
-        1,
-    )
-    .await
-    .map(drop)
+    kubectl_in(&cloud.namespace, "apply -f -", &app.to_string()).await?;
+    wait_for_web(cloud).await
+}
+
+async fn wait_for_web(cloud: &Cloud) -> Result {
+    let apps = cloud.cluster.api(&cloud.namespace);
+    wait_for(&apps, "web", "Ready", "AppReady", 1).await.map(drop)
 }
 
 async fn run(cloud: &Cloud, command: &str) -> Result {
-    let arguments: Vec<_> = ["-n", &cloud.namespace]
-        .into_iter()
-        .chain(command.split(' '))
-        .collect();
-    let done = kubectl(&arguments, "").await?;
-    assert!(done.status.success(), "{done:?}");
-    Ok(())
+    kubectl_in(&cloud.namespace, command, "").await
 }

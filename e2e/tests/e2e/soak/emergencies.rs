@@ -5,19 +5,20 @@ use futures::future::try_join_all;
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Secret};
 use k8s_openapi::jiff::Timestamp;
 use kube::Api;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams};
 use mesoscloud_crds::{MarathonApp, MesosCloudStatus, TROUBLESHOOTING};
 use mesoscloud_e2e::cloud::{CONDITION_TIMEOUT, find_endpoint, small_spec};
 use mesoscloud_e2e::cluster::ignore_not_found;
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::web_app;
 use mesoscloud_e2e::marathon_app::wait_for;
+use mesoscloud_e2e::reader::Reader;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Cloud, Context as _, Fixture, Result, SAMPLE_NAME, node, test};
+use mesoscloud_support::http::get;
+use mesoscloud_support::objects::{create_object, declared_app, patch_object};
 use serde_json::{Value, json};
 
 use crate::assert_contains_all;
-use crate::emergencies::Reader;
 
 const APP: &str = "hello";
 /// The page calls it so, too.
@@ -126,10 +127,8 @@ fn marathon_is_set_back_passwords_change_and_the_cloud_goes() -> Result {
         estate.recovers("An upgrade of Marathon fails", &[former]).await?;
 
         let people: Api<Secret> = fixture.cluster.api(&cloud.namespace);
-        let set_password = async |password: Value| {
-            let change = Patch::Merge(json!({"data": {"bob": password}}));
-            people.patch("people", &PatchParams::default(), &change).await
-        };
+        let set_password =
+            async |password: Value| patch_object(&people, "people", json!({"data": {"bob": password}})).await;
         set_password(json!("")).await?;
         eventually("the page shows what the proxy refuses", async || {
             let seen = estate
@@ -216,9 +215,9 @@ struct Estate {
 impl Estate {
     async fn start(fixture: &Fixture, settings: Value) -> Result<Self> {
         let cloud = Cloud::new(&fixture.cluster, &fixture.create_namespace().await?, SAMPLE_NAME);
-        let reader = Reader::new(fixture, &cloud).await?;
+        let reader = Reader::in_emergency(&cloud).await?;
         new_certificate(&reader)?;
-        let file = |name| std::fs::read_to_string(reader.folder.join(name));
+        let file = |name| std::fs::read_to_string(reader.file(name));
         let secrets: Api<Secret> = fixture.cluster.api(&cloud.namespace);
         for (name, type_, data) in [
             ("people", "Opaque", json!({"ann": "OLD-PASSWORD"})),
@@ -229,22 +228,16 @@ impl Estate {
             ),
         ] {
             let secret = json!({"metadata": {"name": name}, "type": type_, "stringData": data});
-            secrets
-                .create(&PostParams::default(), &serde_json::from_value(secret)?)
-                .await?;
+            create_object(&secrets, secret).await?;
         }
         cloud.create(&small_spec(settings)).await?;
         cloud.wait_until_settled().await?;
         let mut definition = web_app("/hello");
         // A slave has room for two.
         definition["cpus"] = json!(0.1);
-        let app = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": APP},
-            "spec": {"cloudRef": {"name": cloud.name}, "app": definition},
-        });
+        let app = declared_app(APP, &cloud.name, definition);
         let apps: Api<MarathonApp> = fixture.cluster.api(&cloud.namespace);
-        apps.create(&PostParams::default(), &serde_json::from_value(app)?)
-            .await?;
+        create_object(&apps, app).await?;
         let status = wait_for(&apps, APP, "Ready", "AppReady", 1).await?;
         Ok(Self {
             cloud,
@@ -304,9 +297,7 @@ async fn move_to_lost_node(fixture: &Fixture, cloud: &Cloud, member: &str) -> Re
         "spec": {"taints": [{"key": "mesoscloud.io/e2e", "effect": "NoSchedule"}]},
         "status": {"capacity": resources, "allocatable": resources, "conditions": [ready]},
     });
-    nodes
-        .create(&PostParams::default(), &serde_json::from_value(registered)?)
-        .await?;
+    create_object(&nodes, registered).await?;
 
     let name = format!("data-{member}");
     let claims: Api<PersistentVolumeClaim> = cloud.cluster.api(&cloud.namespace);
@@ -320,9 +311,7 @@ async fn move_to_lost_node(fixture: &Fixture, cloud: &Cloud, member: &str) -> Re
             "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [is_there]}]}},
         },
     });
-    volumes
-        .create(&PostParams::default(), &serde_json::from_value(disk)?)
-        .await?;
+    create_object(&volumes, disk).await?;
     claims.delete(&name, &DeleteParams::default()).await?;
     cloud.delete_pod(member, false).await
 }
@@ -347,10 +336,7 @@ async fn lose_disk(cloud: &Cloud, claim: &str) -> Result {
 /// Puts a new certificate for [`HOST`] into the reader's folder; returns it.
 fn new_certificate(reader: &Reader) -> Result<String> {
     let certified = rcgen::generate_simple_self_signed([HOST.to_owned()])?;
-    std::fs::write(reader.folder.join("tls.crt"), certified.cert.pem())?;
-    std::fs::write(
-        reader.folder.join("tls.key"),
-        certified.signing_key.serialize_pem(),
-    )?;
+    std::fs::write(reader.file("tls.crt"), certified.cert.pem())?;
+    std::fs::write(reader.file("tls.key"), certified.signing_key.serialize_pem())?;
     Ok(certified.cert.pem())
 }

@@ -7,6 +7,7 @@ use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::images::sample_image;
 use mesoscloud_e2e::marathon_app::wait_for;
 use mesoscloud_e2e::{Cloud, Result, command, test};
+use mesoscloud_support::objects::patch_object;
 use serde::Serialize;
 use serde_json::json;
 
@@ -50,8 +51,7 @@ fn argo_cd_and_flux_see_every_state() -> Result {
         wait_for(&apps, "copy", "Stalled", "AppClaimed", 0).await?;
         assert_eq!(object_health(&apps.get("copy").await?).await?, "Degraded Failed");
         let refused = json!({"spec": {"app": {"upgradeStrategy": {"minimumHealthCapacity": 7}}}});
-        apps.patch("app", &PatchParams::default(), &Patch::Merge(refused))
-            .await?;
+        patch_object(&apps, "app", refused).await?;
         wait_for(&apps, "app", "Stalled", "RefusedByMarathon", 1).await?;
         assert_eq!(object_health(&apps.get("app").await?).await?, "Degraded Failed");
         Ok(())

@@ -9,7 +9,6 @@ use kube::{Api, ResourceExt};
 use mesoscloud_e2e::cloud::{
     MARATHON_NODE_PORT, MESOS_NODE_PORT, READY_TIMEOUT, fixed_node_ports, small_spec,
 };
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::load::{Load, MESOS_PROXY, Report, Target};
 use mesoscloud_e2e::marathon::Marathon;
 use mesoscloud_e2e::pod::pod_address;
@@ -17,6 +16,7 @@ use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{
     Cloud, Cluster, Context as _, Result, SAMPLE_NAME, SAMPLE_NAMESPACE, command, operator, test,
 };
+use mesoscloud_support::http::get;
 use serde_json::json;
 
 use crate::install::target;
@@ -166,7 +166,7 @@ impl Estate {
             let app = get(&address, &format!("/v2/apps{APP}"))
                 .await?
                 .expect(&[200])?
-                .json();
+                .json_or_null();
             let tasks = self.marathon().tasks(APP).await?;
             let runs =
                 app["app"]["tasksRunning"] == 2 && tasks.iter().all(|task| !addresses.contains(&task.host));

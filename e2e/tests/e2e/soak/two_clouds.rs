@@ -7,13 +7,13 @@ use kube::api::{DeleteParams, ListParams};
 use kube::{Api, ResourceExt as _};
 use mesoscloud_crds::status::MesosCloudStatus;
 use mesoscloud_e2e::cloud::{find_endpoint, fixed_node_ports, small_spec};
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{Marathon, web_app};
 use mesoscloud_e2e::mesos::wait_for_framework;
 use mesoscloud_e2e::objects::list_titles;
 use mesoscloud_e2e::pod::PodIdentities;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Cloud, Context as _, Fixture, MESOS, Result, docker, node, test};
+use mesoscloud_support::http::get;
 use serde_json::json;
 
 const APP: &str = "/e2e-orphan";
@@ -43,7 +43,7 @@ fn clouds_run_side_by_side_and_leave_nothing_behind() -> Result {
         check_cloud(fixture, &beside, &first).await?;
         check_cloud(fixture, &elsewhere, &second).await?;
         assert_eq!(
-            get(MESOS, "/state").await?.json()["cluster"],
+            get(MESOS, "/state").await?.json_or_null()["cluster"],
             sample.name.as_str()
         );
 

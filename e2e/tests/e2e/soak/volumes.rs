@@ -3,13 +3,14 @@
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
-use kube::api::{Patch, PatchParams, PostParams};
+use kube::api::{Patch, PatchParams};
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::cloud::{fixed_node_ports, small_spec};
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{Marathon, Task, web_app};
 use mesoscloud_e2e::marathon_app::{kill_task, wait_for};
 use mesoscloud_e2e::{Cloud, Result, test};
+use mesoscloud_support::http::get;
+use mesoscloud_support::objects::create_object;
 use serde_json::{Value, json};
 
 use crate::pod_engine::only_slave;
@@ -20,9 +21,7 @@ fn a_containers_file_outlives_its_task_and_its_slaves_pod() -> Result {
         let cloud = Cloud::new(&fixture.cluster, &fixture.create_namespace().await?, "data");
         let secret = json!({"metadata": {"name": "apps"}, "stringData": {"db_password": "sesame"}});
         let secrets = fixture.cluster.api::<Secret>(&cloud.namespace);
-        secrets
-            .create(&PostParams::default(), &serde_json::from_value(secret)?)
-            .await?;
+        create_object(&secrets, secret).await?;
         let settings = json!({
             "marathon": {"appSecrets": "apps", "env": [{"name": "MARATHON_MESOS_ROLE", "value": "apps"}]},
             "proxies": {"service": fixed_node_ports()},
@@ -75,5 +74,5 @@ fn a_containers_file_outlives_its_task_and_its_slaves_pod() -> Result {
 }
 
 async fn file(task: &Task) -> Result<String> {
-    Ok(get(&task.address(), "/").await?.expect(&[200])?.text())
+    Ok(get(&task.address(), "/").await?.expect(&[200])?.body)
 }

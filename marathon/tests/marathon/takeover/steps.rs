@@ -56,8 +56,7 @@ pub async fn get(marathon: &Marathon, path: &str) -> Value {
 }
 
 pub async fn send(marathon: &Marathon, method: &str, path: &str, body: Value) {
-    let headers = [("content-type", "application/json")];
-    let response = http::send(method, marathon.port, path, &headers, &body.to_string())
+    let response = http::request(method, marathon.port, path, Some(&body))
         .await
         .unwrap();
     assert!(response.status < 300, "{method} {path}: {}", response.body);

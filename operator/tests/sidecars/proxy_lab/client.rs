@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use mesoscloud_support::http::Reply;
+use mesoscloud_support::http::raw::request;
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-use super::{Answer, request};
-
 /// A client that sends 200 requests a second, each on a new connection, until it is stopped.
 pub struct Client {
     /// Each answer, and how long it took.
-    answers: JoinHandle<Vec<(Option<Answer>, Duration)>>,
+    answers: JoinHandle<Vec<(Option<Reply>, Duration)>>,
     stop: oneshot::Sender<()>,
 }
 
@@ -49,17 +49,23 @@ impl Client {
         self.stop_timed().await.0
     }
 
-    /// The same, with the longest time that an answer took.
+    /// Stops the client, and asserts that all of its answers were of this kind.
+    pub async fn stop_expecting(self, kind: &str) {
+        let counts = self.stop().await;
+        assert_eq!(counts.keys().collect::<Vec<_>>(), [kind], "{counts:?}");
+    }
+
+    /// Like [`Self::stop`], with the longest time that an answer took.
     pub async fn stop_timed(self) -> (BTreeMap<String, usize>, Duration) {
         self.stop.send(()).unwrap();
         let mut counts = BTreeMap::new();
         let mut slowest = Duration::ZERO;
         for (answer, took) in self.answers.await.unwrap() {
             let kind = match answer {
-                Some(Answer {
+                Some(Reply {
                     status: 200, body, ..
                 }) => format!("200 {body}"),
-                Some(Answer { status, .. }) => status.to_string(),
+                Some(Reply { status, .. }) => status.to_string(),
                 None => "nothing".to_owned(),
             };
             *counts.entry(kind).or_default() += 1;
@@ -76,4 +82,10 @@ pub fn assert_no_standby(counts: &BTreeMap<String, usize>) {
             .any(|kind| kind.starts_with("200") && !kind.ends_with("Leader")),
         "a standby answered a client: {counts:?}"
     );
+}
+
+/// Asserts that HAProxy itself refused the request because nobody leads, and asked the client to try again.
+pub fn assert_no_leader(reply: &Reply) {
+    assert_eq!((reply.status, reply.server()), (503, None), "{reply:?}");
+    assert_eq!(reply.header("retry-after"), Some("1"), "{reply:?}");
 }

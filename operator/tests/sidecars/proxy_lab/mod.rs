@@ -2,32 +2,20 @@
 
 pub mod client;
 pub mod fakes;
-mod http;
-pub mod program;
 
-use std::collections::BTreeMap;
-use std::process::Stdio;
-use std::sync::Arc;
+use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
-use mesoscloud_common::login::Login;
-use mesoscloud_sidecars::haproxy::{
-    ADMIN_PORT, Access, Following, Foreign, HOLD_PORT, Kind, LISTENERS_SOCKET, RUN_DIR, Server, config,
-};
-use mesoscloud_sidecars::proxy_agent::{Agent, Desired, Hold, Secrets, Status, keep_listeners};
-use mesoscloud_support::wait::poll;
-
-use crate::{PATIENCE, free_port};
-use fakes::{Fake, Role};
-pub use http::{Answer, request, request_with};
-use rustix::net::listen;
-use tempfile::TempDir;
+use mesoscloud_e2e::proxy_pod::ProxyPod;
+use mesoscloud_sidecars::haproxy::{Following, Foreign, Kind, LISTENERS_SOCKET, Server, config};
+use mesoscloud_sidecars::proxy_agent::{Desired, Secrets};
+use mesoscloud_support::http::Reply;
+pub use mesoscloud_support::http::raw::{request, request_with};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpListener, UnixStream};
-use tokio::process::{Child, Command};
-use tokio::sync::watch;
-use tokio::task::JoinHandle;
+use tokio::net::UnixStream;
 use tokio::time::Instant;
+
+use self::fakes::{Fake, Role};
 
 /// Metric that counts how often the agent has set a new leader up in HAProxy.
 pub const LEADER_UP_COMMANDS: &str = "mesoscloud_proxy_applied_seconds_count{cause=\"Leader\"} ";
@@ -35,19 +23,10 @@ pub const LEADER_UP_COMMANDS: &str = "mesoscloud_proxy_applied_seconds_count{cau
 pub struct Lab {
     pub kind: Kind,
     pub fakes: Vec<Fake>,
-    /// Port at which the proxy listens for clients.
-    pub port: u16,
-    pub status: Arc<Status>,
     following: Following,
     /// What is different in front of an external estate.
     pub foreign: Option<Foreign>,
-    secrets: Secrets,
-    pub admin_port: u16,
-    pub hold_port: u16,
-    dir: TempDir,
-    desired: watch::Sender<Option<Desired>>,
-    agent: Option<JoinHandle<()>>,
-    haproxy: Option<Child>,
+    pod: ProxyPod,
 }
 
 impl Lab {
@@ -86,17 +65,9 @@ impl Lab {
         let mut lab = Self {
             kind,
             fakes,
-            port: free_port(),
             following,
             foreign: None,
-            secrets,
-            admin_port: free_port(),
-            hold_port: free_port(),
-            status: Arc::default(),
-            dir: tempfile::tempdir().unwrap(),
-            desired: watch::Sender::new(None),
-            agent: None,
-            haproxy: None,
+            pod: ProxyPod::new(secrets),
         };
         lab.report_leader(Some(0));
         lab.start_agent();
@@ -110,13 +81,6 @@ impl Lab {
         lab
     }
 
-    fn access(&self) -> Access {
-        Access {
-            password: self.secrets.users.is_some(),
-            tls: self.secrets.certificate.is_some(),
-        }
-    }
-
     /// The settings that the operator would write, with the paths and ports of this lab.
     pub fn settings(&self, servers: &[Server], leader: Option<usize>) -> Desired {
         let leader = leader.map(|n| self.fakes[n].server.name.as_str());
@@ -128,33 +92,15 @@ impl Lab {
             self.access(),
             self.foreign.clone(),
         );
-        let cfg = config
+        let mut desired = self.localize(self.kind, config);
+        desired.cfg = desired
             .cfg
-            .replace(RUN_DIR, self.dir.path().to_str().unwrap())
-            .replace(
-                &format!("bind :{ADMIN_PORT}"),
-                &format!("bind 127.0.0.1:{}", self.admin_port),
-            )
-            .replace(
-                &format!("bind :{}", self.kind.port()),
-                &format!("bind 127.0.0.1:{}", self.port),
-            )
-            .replace(
-                &format!("127.0.0.1:{HOLD_PORT} "),
-                &format!("127.0.0.1:{} ", self.hold_port),
-            )
             // These timeouts are short, so that tests notice if one of them applies to connections that must outlive it.
             .replace("hard-stop-after 30s", "hard-stop-after 1s")
             .replace("timeout http-request 10s", "timeout http-request 1s")
             .replace("timeout http-keep-alive 60s", "timeout http-keep-alive 1s")
             .replace("timeout server 60s", "timeout server 1s");
-        Desired {
-            cfg,
-            state: config.state,
-            certificate: None,
-            login: Login::default(),
-            files: BTreeMap::new(),
-        }
+        desired
     }
 
     /// Names of the fakes and their addresses, as the proxy's configuration has them.
@@ -167,90 +113,14 @@ impl Lab {
         self.write_settings(self.settings(&self.servers(), leader));
     }
 
-    pub fn write_settings(&self, desired: Desired) {
-        self.desired.send_replace(Some(desired));
-    }
-
-    pub fn start_agent(&mut self) {
-        self.status = Arc::default();
-        let hold = Arc::new(Hold::new(self.status.clone()));
-        let listener = std::net::TcpListener::bind(("127.0.0.1", self.hold_port)).unwrap();
-        listener.set_nonblocking(true).unwrap();
-        // As long a queue as the agent's own listener has.
-        listen(&listener, 1024).unwrap();
-        let agent = Agent::new(self.dir.path(), self.status.clone(), hold.clone());
-        let (complete, desired) = watch::channel(None);
-        let (written, secrets) = (self.desired.subscribe(), self.secrets.clone());
-        let dir = self.dir.path().to_owned();
-        self.agent = Some(tokio::spawn(async move {
-            let listener = TcpListener::from_std(listener).unwrap();
-            tokio::select! {
-                held = hold.serve(listener) => held.unwrap(),
-                () = secrets.follow(written, complete) => {}
-                () = agent.run(desired) => {}
-                () = keep_listeners(&dir) => {}
-            }
-        }));
-    }
-
-    pub async fn kill_agent(&mut self) {
-        if let Some(agent) = self.agent.take() {
-            agent.abort();
-            let _ = agent.await;
-        }
-    }
-
-    /// From now on the agent finds no settings at the API server, as if that were down.
-    pub fn forget_settings(&mut self) {
-        self.desired = watch::Sender::new(None);
-    }
-
-    /// Starts HAProxy as its pod does: after the agent has written the configuration.
-    pub async fn start_haproxy(&mut self) {
-        let cfg = self.dir.path().join("haproxy.cfg");
-        self.wait_until("the agent has written the configuration", async |_| cfg.exists())
-            .await;
-        let log = std::fs::OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(self.dir.path().join("haproxy.log"))
-            .unwrap();
-        let child = Command::new(&*mesoscloud_support::haproxy::HAPROXY)
-            .envs(program::environment(self.access()))
-            .args(["-W", "-db", "-S"])
-            .arg(format!("{}/master.sock,mode,600", self.dir.path().display()))
-            .arg("-x")
-            .arg(self.dir.path().join(LISTENERS_SOCKET))
-            .arg("-f")
-            .arg(&cfg)
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().unwrap())
-            .stderr(log)
-            .kill_on_drop(true)
-            .spawn()
-            .unwrap();
-        self.haproxy = Some(child);
-    }
-
-    pub async fn kill_haproxy(&mut self) {
-        if let Some(mut haproxy) = self.haproxy.take() {
-            haproxy.kill().await.unwrap();
-        }
-        // The worker ends a moment after HAProxy's master process.
-        self.wait_until("the worker is gone", async |lab| {
-            lab.run_command("show info").await.is_none()
-        })
-        .await;
-    }
-
     /// Does what HAProxy's container does when it is asked to end.
     pub fn remove_listeners(&self) {
-        std::fs::remove_file(self.dir.path().join(LISTENERS_SOCKET)).unwrap();
+        std::fs::remove_file(self.file(LISTENERS_SOCKET)).unwrap();
     }
 
     /// How many listening sockets the agent keeps for the next HAProxy that starts.
     pub async fn count_kept_listeners(&self) -> Option<i32> {
-        let socket = self.dir.path().join(LISTENERS_SOCKET);
+        let socket = self.file(LISTENERS_SOCKET);
         let mut stream = UnixStream::connect(socket).await.ok()?;
         stream.write_all(b"_getsocks\n").await.ok()?;
         let count = stream.read_i32_le().await.ok()?;
@@ -259,31 +129,12 @@ impl Lab {
         Some(count)
     }
 
-    /// Sends a command to HAProxy's runtime socket, and returns the answer.
-    pub async fn run_command(&self, command: &str) -> Option<String> {
-        let mut stream = UnixStream::connect(self.dir.path().join("admin.sock"))
-            .await
-            .ok()?;
-        stream.write_all(format!("{command}\n").as_bytes()).await.ok()?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.ok()?;
-        Some(answer)
-    }
-
-    pub async fn worker_pid(&self) -> String {
-        let info = self.run_command("show info").await.unwrap();
-        info.lines()
-            .find_map(|line| line.strip_prefix("Pid: "))
-            .unwrap()
-            .to_owned()
-    }
-
     pub fn read_file(&self, name: &str) -> String {
-        std::fs::read_to_string(self.dir.path().join(name)).unwrap()
+        std::fs::read_to_string(self.file(name)).unwrap()
     }
 
     pub fn write_file(&self, name: &str, content: &str) {
-        std::fs::write(self.dir.path().join(name), content).unwrap();
+        std::fs::write(self.file(name), content).unwrap();
     }
 
     /// Value of the metric whose line has this prefix, or 0 if there is none yet.
@@ -330,7 +181,7 @@ impl Lab {
         first.unwrap().split(' ').next().unwrap().to_owned()
     }
 
-    pub async fn get(&self, path: &str) -> Option<Answer> {
+    pub async fn get(&self, path: &str) -> Option<Reply> {
         request(self.port, "GET", path).await
     }
 
@@ -348,25 +199,27 @@ impl Lab {
         self.wait_until(&format!("{server} answers"), async |lab| {
             lab.get("/")
                 .await
-                .is_some_and(|answer| answer.server.as_deref() == Some(server))
+                .is_some_and(|answer| answer.server() == Some(server))
         })
         .await;
         begun.elapsed()
     }
 
     pub async fn wait_until(&self, what: &str, condition: impl AsyncFn(&Self) -> bool) {
-        let look = async || condition(self).await.then_some(()).ok_or_else(String::new);
-        if let Err(error) = poll(what, PATIENCE, Duration::from_millis(5), look).await {
-            let log = std::fs::read_to_string(self.dir.path().join("haproxy.log")).unwrap_or_default();
-            panic!("{error}\n{}\n{log}", self.status.metrics());
-        }
+        self.pod.wait_until(what, async || condition(self).await).await;
     }
 }
 
-impl Drop for Lab {
-    fn drop(&mut self) {
-        if let Some(agent) = &self.agent {
-            agent.abort();
-        }
+impl Deref for Lab {
+    type Target = ProxyPod;
+
+    fn deref(&self) -> &ProxyPod {
+        &self.pod
+    }
+}
+
+impl DerefMut for Lab {
+    fn deref_mut(&mut self) -> &mut ProxyPod {
+        &mut self.pod
     }
 }

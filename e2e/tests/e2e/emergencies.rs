@@ -1,21 +1,19 @@
 //! Causes the emergencies of docs/troubleshooting.md, and types its commands word for word. Those that take minutes are in
 //! [`crate::soak`].
 
-mod reader;
-
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::Api;
-use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, Patch, PatchParams};
 use mesoscloud_crds::MarathonApp;
 use mesoscloud_e2e::cluster::ignore_not_found;
-use mesoscloud_e2e::http::get;
 use mesoscloud_e2e::marathon::{SAMPLE_MARATHON, web_app};
 use mesoscloud_e2e::marathon_app::wait_for;
+use mesoscloud_e2e::reader::Reader;
 use mesoscloud_e2e::wait::eventually;
 use mesoscloud_e2e::{Result, SAMPLE_NAME, operator, test};
+use mesoscloud_support::http::get;
+use mesoscloud_support::objects::{create_object, declared_app, patch_object};
 use serde_json::json;
-
-pub use self::reader::Reader;
 
 /// The page calls it `hello`.
 const APP: &str = "e2e-emergency";
@@ -26,7 +24,7 @@ const LAST_WORDS: &str = "the database is missing";
 fn an_app_that_fails_is_explained_found_and_scaled() -> Result {
     test("emergency_app", async |fixture| {
         let cloud = fixture.sample_cloud().await?;
-        let reader = Reader::new(fixture, &cloud).await?;
+        let reader = Reader::in_emergency(&cloud).await?;
         let apps: Api<MarathonApp> = fixture.cluster.api(&cloud.namespace);
         let doomed = apps.clone();
         fixture.defer(async move {
@@ -36,12 +34,8 @@ fn an_app_that_fails_is_explained_found_and_scaled() -> Result {
         let mut definition = web_app(&format!("/{APP}"));
         definition["cpus"] = json!(0.1);
         definition["cmd"] = json!(format!("echo {LAST_WORDS}; exit 1"));
-        let app = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": APP},
-            "spec": {"cloudRef": {"name": SAMPLE_NAME}, "app": definition},
-        });
-        apps.create(&PostParams::default(), &serde_json::from_value(app)?)
-            .await?;
+        let app = declared_app(APP, SAMPLE_NAME, definition);
+        create_object(&apps, app).await?;
         let name = [("hello", APP)];
         eventually("the page shows why the app fails", async || {
             let seen = reader.types("An app does not start", &name).await?;
@@ -50,8 +44,7 @@ fn an_app_that_fails_is_explained_found_and_scaled() -> Result {
         })
         .await?;
 
-        let correction = Patch::Merge(json!({"spec": {"app": {"cmd": null}}}));
-        apps.patch(APP, &PatchParams::default(), &correction).await?;
+        patch_object(&apps, APP, json!({"spec": {"app": {"cmd": null}}})).await?;
         wait_for(&apps, APP, "Ready", "AppReady", 1).await?;
         let addresses = reader.types("An app cannot be reached", &name).await?;
         let addresses: Vec<String> = serde_json::from_str(&addresses)?;
@@ -65,7 +58,7 @@ fn an_app_that_fails_is_explained_found_and_scaled() -> Result {
 fn the_former_operator_takes_the_place_of_a_faulty_one() -> Result {
     test("emergency_operator", async |fixture| {
         let cloud = fixture.sample_cloud().await?;
-        let reader = Reader::new(fixture, &cloud).await?;
+        let reader = Reader::in_emergency(&cloud).await?;
         let before = cloud.pod_identities().await?;
         let cluster = fixture.cluster.clone();
         fixture.defer(async move { operator::set_external_networks(&cluster, "").await });
