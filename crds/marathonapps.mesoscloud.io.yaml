@@ -245,7 +245,7 @@ spec:
                 description: |-
                   A Service for the app, with the name of this object and the same ports as the Service that `kubectl mesos convert`
                   generates. `service: {}` is enough. The cloud needs `spec.proxies.apps`:
-                  <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+                  <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps-proxy.md>
                 nullable: true
                 properties:
                   target:

@@ -806,7 +806,7 @@ spec:
                   apps:
                     description: |-
                       The proxy in front of the apps, which gives each app an address. `apps: {}` enables it, and restarts nothing:
-                      <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+                      <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps-proxy.md>
                     nullable: true
                     properties:
                       domain:

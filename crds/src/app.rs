@@ -94,7 +94,7 @@ pub struct MarathonAppSpec {
     pub drift: Drift,
     /// A Service for the app, with the name of this object and the same ports as the Service that `kubectl mesos convert`
     /// generates. `service: {}` is enough. The cloud needs `spec.proxies.apps`:
-    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps-proxy.md>
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<AppService>,
 }

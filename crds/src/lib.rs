@@ -30,8 +30,8 @@ pub const FORMER_DEFINITION_POLICY: &str = "mesoscloud-definition";
 pub const TROUBLESHOOTING: &str = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/HEAD/docs/troubleshooting.md");
 /// Address of the page with the steps from one version of Mesos or Marathon to another.
 pub const UPGRADING: &str = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/HEAD/docs/upgrading.md");
-/// Address of the page about MesosCloud's own Marathon.
-pub const OWN_MARATHON: &str = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/HEAD/marathon/README.md");
+/// Address of the page about the takeover from the original Marathon.
+pub const TAKEOVER: &str = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/HEAD/docs/takeover.md");
 
 /// The CustomResourceDefinition of `MesosCloud`, as it is installed.
 pub fn definition() -> CustomResourceDefinition {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use mesoscloud_crds::{MesosCloudSpec, OWN_MARATHON, TROUBLESHOOTING, UPGRADING};
+use mesoscloud_crds::{MesosCloudSpec, TAKEOVER, TROUBLESHOOTING, UPGRADING};
 use serde_json::{Value, json};
 
 fn is_current(file: &str, generated: &str) {
@@ -41,7 +41,7 @@ fn the_reference_is_current() {
 fn every_address_leads_to_a_page() {
     let definitions = [mesoscloud_crds::definition(), mesoscloud_crds::app_definition()];
     let definitions = definitions.map(|definition| serde_yaml_ng::to_string(&definition).unwrap());
-    let addresses = [&definitions.concat(), TROUBLESHOOTING, UPGRADING, OWN_MARATHON].join("\n");
+    let addresses = [&definitions.concat(), TROUBLESHOOTING, UPGRADING, TAKEOVER].join("\n");
     let pages: BTreeSet<_> = addresses.split("/blob/HEAD/").skip(1).collect();
     assert!(pages.len() > 3);
     for page in pages {

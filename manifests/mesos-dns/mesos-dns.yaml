@@ -1,4 +1,4 @@
-# Mesos-DNS for the cloud `cloud` in the namespace `mesoscloud`, for apps that look up names below `mesos`: docs/apps.md.
+# Mesos-DNS for the cloud `cloud` in the namespace `mesoscloud`, for apps that look up names below `mesos`: docs/apps-proxy.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod annotations;
 mod chart;
 mod commands;
 mod engines;
@@ -26,8 +27,9 @@ fn the_manual_agrees_with_the_code() {
         let others = [
             "README.md",
             "CONTRIBUTING.md",
-            "marathon/README.md",
             "e2e/README.md",
+            "SECURITY.md",
+            "marathon/README.md",
         ];
         others.contains(&page.path.as_str()) || page.path.starts_with("docs/")
     };

@@ -57,7 +57,7 @@ pub struct Proxies {
         .message("proxies.certificate.name must name a Secret"))]
     pub certificate: Option<LocalObjectReference>,
     /// The proxy in front of the apps, which gives each app an address. `apps: {}` enables it, and restarts nothing:
-    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps.md#reaching-an-app>
+    /// <https://github.com/mesoscloud/operator/blob/HEAD/docs/apps-proxy.md>
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub apps: Option<Box<AppsProxy>>,
     /// How the pods are run.

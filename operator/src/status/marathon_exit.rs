@@ -1,6 +1,6 @@
 //! Why a Marathon has exited. Newer versions have an exit code for each cause (`CrashStrategy.scala`), older ones only log it.
 
-use mesoscloud_crds::{OWN_MARATHON, UPGRADING};
+use mesoscloud_crds::{TAKEOVER, UPGRADING};
 
 /// A cause that only a person can resolve.
 struct Cause {
@@ -22,21 +22,21 @@ const CAUSES: [Cause; 10] = [
         what: "cannot read the apps of an earlier cloud, whose volumes ZooKeeper uses",
         remedy: "Delete this cloud, and create it again with spec.marathon.implementation: Mesosphere, which reads them. \
                  Then take them over",
-        page: Some(OWN_MARATHON),
+        page: Some(TAKEOVER),
     },
     Cause {
         exit_code: None,
         log_line: Some("ZooKeeper has a takeover that is not complete"),
         what: "cannot continue the takeover of an earlier cloud, whose volumes ZooKeeper uses",
         remedy: "Delete this cloud, and create it again with spec.marathon.implementation: Mesosphere. Then take its apps over again",
-        page: Some(OWN_MARATHON),
+        page: Some(TAKEOVER),
     },
     Cause {
         exit_code: None,
         log_line: Some("ZooKeeper has a takeover whose "),
         what: "has found that ZooKeeper's data was changed after the takeover",
         remedy: "Restore a backup, or set spec.marathon.implementation back to Mesosphere",
-        page: Some(OWN_MARATHON),
+        page: Some(TAKEOVER),
     },
     Cause {
         exit_code: None,

@@ -86,7 +86,7 @@ impl Target {
             let places = found.places.into_iter().collect::<Vec<_>>().join(", ");
             comments.push(format!(
                 "{places}: {address} does not resolve in a cloud by default: for names of Mesos-DNS, apply \
-                 manifests/mesos-dns/mesos-dns.yaml as docs/apps.md explains, or use the address that kubectl mesos apps shows"
+                 manifests/mesos-dns/mesos-dns.yaml as docs/apps-proxy.md explains, or use the address that kubectl mesos apps shows"
             ));
         }
         (definition, comments)

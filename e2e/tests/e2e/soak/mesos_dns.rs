@@ -11,7 +11,7 @@ use mesoscloud_e2e::{CONTEXT, Cluster, Context as _, Result, command, node, test
 use serde_json::json;
 
 const MANIFEST: &str = include_str!("../../../../manifests/mesos-dns/mesos-dns.yaml");
-const PAGE: &str = include_str!("../../../../docs/apps.md");
+const PAGE: &str = include_str!("../../../../docs/apps-proxy.md");
 /// What the manifest calls the image, and the page the Service's address.
 const IMAGE: &str = "mesosphere/mesos-dns:v0.6.0";
 const ADDRESS: &str = "10.96.0.53";
