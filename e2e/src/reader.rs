@@ -30,12 +30,13 @@ impl Reader {
         Ok(reader)
     }
 
-    /// A reader of the pages about troubleshooting and backups. The cloud must have the name that they use, but can be in any namespace.
+    /// A reader of the pages about troubleshooting, backups and operations. The cloud must have the name that they use, but can be in any namespace.
     pub async fn in_emergency(cloud: &Cloud) -> Result<Self> {
         assert_eq!(cloud.name, SAMPLE_NAME);
         let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
         let pages =
-            read_to_string(docs.join("troubleshooting.md"))? + &read_to_string(docs.join("backup.md"))?;
+            ["troubleshooting.md", "backup.md", "operations.md"].map(|page| read_to_string(docs.join(page)));
+        let pages: String = pages.into_iter().collect::<std::io::Result<_>>()?;
         let [usual, own, system] =
             [SAMPLE_NAMESPACE, &cloud.namespace, operator::NAMESPACE].map(|name| format!("-n {name}"));
         Self::new(
