@@ -75,7 +75,7 @@ bench-scale: ## Measure the operator's resource use with a thousand clouds; need
 chaos: up ## Inject random faults for ten minutes; CHAOS_SECONDS and CHAOS_SEED set the duration and the seed
 	CHAOS_SECONDS=$${CHAOS_SECONDS:-600} cargo test --workspace --test e2e -- chaos:: --nocapture
 
-dist: ## Build a release in dist/: make dist IMAGE=registry.example/mesoscloud-operator:0.1.0 VERSION=0.1.0
+dist: ## Build a release in dist/: make dist IMAGE=registry.example/mesoscloud-operator:0.2.0
 	@packaging/dist "$(IMAGE)" "$(VERSION)" "$(HOMEPAGE)"
 
 docs: ## Regenerate the CRDs, docs/spec.md and the operator's manifests

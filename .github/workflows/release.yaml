@@ -1,4 +1,4 @@
-# Publishes a release when a tag such as v0.1.0 is pushed. This workflow has never been run.
+# Publishes a release when its tag, vMAJOR.MINOR.PATCH, is pushed. This workflow has never been run.
 name: release
 on:
   push:
@@ -20,11 +20,12 @@ jobs:
     runs-on: ${{ matrix.runner }}
     steps:
       - uses: actions/checkout@v4
+      # This fails if the tag is not the version of Cargo.toml, so it comes before anything is published.
+      - run: make dist SHELL=/bin/bash "IMAGE=$IMAGE:${VERSION#v}" "VERSION=${VERSION#v}" "HOMEPAGE=${{ github.server_url }}/${{ github.repository }}"
       - run: echo "${{ github.token }}" | docker login ghcr.io -u "${{ github.actor }}" --password-stdin
       - run: |
           docker build -f operator/Dockerfile --build-arg SOURCE_DATE_EPOCH=0 -t "$IMAGE:${VERSION#v}-${{ matrix.architecture }}" .
           docker push "$IMAGE:${VERSION#v}-${{ matrix.architecture }}"
-      - run: make dist SHELL=/bin/bash "IMAGE=$IMAGE:${VERSION#v}" "VERSION=${VERSION#v}" "HOMEPAGE=${{ github.server_url }}/${{ github.repository }}"
       - uses: actions/upload-artifact@v4
         with: {name: "dist-${{ matrix.architecture }}", path: dist}
   publish:

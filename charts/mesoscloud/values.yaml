@@ -1,4 +1,4 @@
-# Address of the operator's image, such as registry.example/mesoscloud-operator:0.1.0. The pods of every cloud use it too.
+# Address of the operator's image, such as registry.example/mesoscloud-operator:0.2.0. The pods of every cloud use it too.
 image: ""
 # Secrets with the registry's credentials, for the operator's own pods: [{name: registry}], or only their names. Clouds have
 # `imagePullSecrets` in their spec.

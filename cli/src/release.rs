@@ -1,7 +1,4 @@
 //! The release that this program belongs to.
 
 /// The version of this release.
-pub const VERSION: &str = match option_env!("MESOSCLOUD_VERSION") {
-    Some(version) => version,
-    None => env!("CARGO_PKG_VERSION"),
-};
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -1,5 +1,5 @@
 # The operator and its CustomResourceDefinitions. Another image:
-#   images: [{name: mesoscloud-operator, newName: registry.example/mesoscloud-operator, newTag: "0.1.0"}]
+#   images: [{name: mesoscloud-operator, newName: registry.example/mesoscloud-operator, newTag: "0.2.0"}]
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

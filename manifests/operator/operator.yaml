@@ -267,6 +267,7 @@ metadata:
   namespace: mesoscloud-system
   labels:
     app.kubernetes.io/name: mesoscloud-operator
+    app.kubernetes.io/version: 0.2.0
     app.kubernetes.io/part-of: mesoscloud-operator
 spec:
   # One works, the others stand by: see the Lease of this name.

@@ -1,6 +1,6 @@
 {{/* The address of the image, which has no default that exists nowhere. */}}
 {{- define "mesoscloud.image" -}}
-{{- required "set the operator's image, for example --set image=registry.example/mesoscloud-operator:0.1.0" .Values.image }}
+{{- required "set the operator's image, for example --set image=registry.example/mesoscloud-operator:0.2.0" .Values.image }}
 {{- end }}
 
 {{/* Fails if the watched namespace is missing. Without a cluster, as in `helm template`, nothing is found at all. */}}

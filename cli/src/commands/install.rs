@@ -32,7 +32,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(300);
 /// What is installed.
 #[derive(Debug, Args)]
 pub struct Install {
-    /// The operator's image, such as registry.example/mesoscloud-operator:0.1.0.
+    /// The operator's image, such as registry.example/mesoscloud-operator:0.2.0.
     #[arg(long, value_parser = image)]
     image: Option<String>,
     /// Restricts the operator to the clouds in this namespace, with no permissions in others. An upgrade keeps this setting; '' means all
@@ -49,7 +49,7 @@ fn image(text: &str) -> Result<String> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
     ensure!(
         text.starts_with(|c: char| c.is_ascii_alphanumeric()) && text.chars().all(is_allowed),
-        "expected an image such as registry.example/mesoscloud-operator:0.1.0"
+        "expected an image such as registry.example/mesoscloud-operator:0.2.0"
     );
     Ok(text.to_owned())
 }

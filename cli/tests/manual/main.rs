@@ -13,6 +13,7 @@ mod paths;
 mod repository;
 mod shell;
 mod typed;
+mod version;
 
 use self::page::{Page, Spot};
 use self::repository::{REPOSITORY, is_source};

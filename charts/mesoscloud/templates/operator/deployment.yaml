@@ -8,6 +8,9 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     app.kubernetes.io/name: mesoscloud-operator
+    {{- if not (hasKey (.Values.labels | default dict) "app.kubernetes.io/version") }}
+    app.kubernetes.io/version: {{ .Chart.AppVersion }}
+    {{- end }}
     {{- include "mesoscloud.labels" . | nindent 4 }}
 spec:
   # One works, the others stand by: see the Lease of this name.
