@@ -16,6 +16,7 @@ use super::events::EventBus;
 use super::http::{HttpClient, http_client};
 use super::metrics::{Metrics, Snapshot};
 use super::probe::Prober;
+use crate::engine::stored::downgrade::DowngradeGuard;
 use crate::engine::stored::records::Change;
 use crate::engine::{Effects, Key, Rules, State};
 use crate::mesos::Call;
@@ -189,6 +190,7 @@ impl Leader {
     ) {
         let mut next_tick = Instant::now();
         let mut waiting = Vec::new();
+        let mut guard = DowngradeGuard::new(&*self.state.lock().await);
         loop {
             // Their changes were made before they began to wait, so this round stores them.
             while let Ok(waiter) = waiters.try_recv() {
@@ -198,9 +200,11 @@ impl Leader {
             if is_due {
                 next_tick = Instant::now() + TICK;
             }
-            let round = self.decide(is_due, calls.is_behind(Instant::now())).await;
+            let round = self
+                .decide(&mut guard, is_due, calls.is_behind(Instant::now()))
+                .await;
             let pause = pause_after(&round.records);
-            if !round.effects.is_empty() || !waiting.is_empty() {
+            if !round.effects.is_empty() || !round.records.is_empty() || !waiting.is_empty() {
                 if let Err(error) = self
                     .carry_out(&mut store, &calls, round.records, round.effects)
                     .await
@@ -226,7 +230,12 @@ impl Leader {
         }
     }
 
-    async fn decide(self: &Arc<Self>, is_due: bool, is_master_behind: bool) -> Round {
+    async fn decide(
+        self: &Arc<Self>,
+        guard: &mut DowngradeGuard,
+        is_due: bool,
+        is_master_behind: bool,
+    ) -> Round {
         let mut state = self.state.lock().await;
         if is_due {
             state.now = self.now();
@@ -253,8 +262,10 @@ impl Leader {
             }
             _ => None,
         });
+        let mut records = state.records(&effects.changed);
+        records.extend(guard.update(&state, &effects.changed));
         Round {
-            records: state.records(&effects.changed),
+            records,
             deleted_apps: deleted.collect(),
             version: state.version().to_owned(),
             effects,

@@ -2,7 +2,7 @@
 //!
 //! A release that only adds fields or nodes stays compatible: older ones ignore them, and drop the fields when they write a record. A
 //! release whose data they would damage increases [`REVISION`], and writes it to the node `oldest-writer` before anything else. Release
-//! 1ae1563 does not know that node, but it does not lead if a record has another format than 1 ([`mesoscloud_marathon_api::record`]).
+//! 1ae1563 does not know that node, and is stopped by [`crate::engine::stored::downgrade`].
 
 use zookeeper_client as zk;
 

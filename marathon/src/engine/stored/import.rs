@@ -1,5 +1,8 @@
 //! The first records of a state that was taken over from the original.
 
+use std::collections::BTreeSet;
+
+use super::downgrade::DowngradeGuard;
 use super::records::Change;
 use crate::engine::effects::Key;
 use crate::engine::scheduling::plan::is_outdated;
@@ -21,6 +24,8 @@ impl State {
             }
             keys.extend([Key::App(id.clone()), Key::Tasks(id.clone())]);
         }
-        self.records(&keys)
+        let mut records = self.records(&keys);
+        records.extend(DowngradeGuard::new(&self).update(&self, &BTreeSet::new()));
+        records
     }
 }

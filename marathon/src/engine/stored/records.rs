@@ -9,6 +9,7 @@ use mesoscloud_marathon_api::record::{decode, encode};
 use mesoscloud_marathon_api::shared::Shared;
 use serde::{Deserialize, Serialize};
 
+use super::downgrade::GUARD;
 use crate::engine::apps::deployment::Deployment;
 use crate::engine::apps::tree::Group;
 use crate::engine::effects::Key;
@@ -165,6 +166,7 @@ impl State {
                     self.failures.insert(record.app, failure);
                 }
             }
+            Key::Deployment(_) if name == GUARD => {}
             Key::Deployment(_) => {
                 let mut deployment: Deployment = decode(record)?;
                 belongs_to(Key::Deployment(deployment.version.clone()))?;
