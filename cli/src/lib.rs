@@ -172,13 +172,3 @@ async fn run(cli: Cli) -> Result<()> {
         Command::Completion(completion) => completion.run(Cli::command()),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_command_of_the_first_release_is_accepted() {
-        mesoscloud_support::released::assert_accepts_released(&Cli::command());
-    }
-}

@@ -28,7 +28,7 @@ use tokio::net::TcpListener;
 use tokio::process::Command;
 use tokio::time::sleep;
 
-const RELEASED: &str = include_str!("../../../operator/tests/contract/manifests/1897a50.yaml");
+const RELEASED: &str = include_str!("../../../releases/1897a50/operator.yaml");
 const SYSTEM: &str = "mesoscloud-system";
 const NAME: &str = "mesoscloud-operator";
 

@@ -6,12 +6,12 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::Api;
 use kube::api::{Patch, PatchParams};
 use mesoscloud_support::api_server::ApiServer;
+use mesoscloud_support::released::Release;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::{NAME, SYSTEM, apply, control, fails, succeeds};
 
-const RELEASED: &str = include_str!("../../../operator/tests/contract/manifests/9c0a67c.yaml");
 const NETWORKS: &str = "MESOSCLOUD_EXTERNAL_NETWORKS";
 
 /// What the operator's Deployment has now: its replicas, and the value of a variable, if it has that.
@@ -40,7 +40,8 @@ async fn set(deployments: &Api<Deployment>, replicas: i32, networks: &str) {
 async fn an_upgrade_keeps_what_was_set() {
     let server = ApiServer::start_empty();
     let (client, kubeconfig) = (server.client().await, server.kubeconfig());
-    for document in serde_yaml_ng::Deserializer::from_str(RELEASED) {
+    let newest = Release::all_with("operator.yaml").pop().unwrap();
+    for document in serde_yaml_ng::Deserializer::from_str(&newest.text("operator.yaml")) {
         apply(&client, Value::deserialize(document).unwrap()).await;
     }
     for name in ["estate", "other"] {
@@ -58,6 +59,8 @@ async fn an_upgrade_keeps_what_was_set() {
         let kept = (json!(3), Some("10.1.0.0/16".to_owned()));
         assert_eq!(settings(&deployments, NETWORKS).await, kept);
     }
+    let labels = deployments.get(NAME).await.unwrap().metadata.labels.unwrap();
+    assert_eq!(labels["app.kubernetes.io/version"], env!("CARGO_PKG_VERSION"));
     // An operator that was stopped is to run, and an empty variable would hide the one in the ConfigMap.
     set(&deployments, 0, "").await;
     succeeds(&kubeconfig, &image).await;

@@ -1,5 +1,5 @@
-//! Proves that the operator is installed in the place of release 0.1.0, and uninstalled, by the commands that the docs name, typed outside of any
-//! checkout; and that nothing happens to a cloud meanwhile.
+//! Proves that the operator is installed in the place of the newest recorded release, and uninstalled, by the commands that the docs name,
+//! typed outside of any checkout; and that nothing happens to a cloud meanwhile.
 
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -35,7 +35,7 @@ fn kubectl_uninstalls_the_operator_and_no_cloud() -> Result {
         let outside = Outside::prepare(fixture, &cloud).await?;
         outside.install_released(&outside.image).await?;
         outside.upgrade_and_uninstall(&KUBECTL, &cloud, &before).await?;
-        // The same with the manifests of 0.1.0: people repeat a command that fails.
+        // The same with the released manifests: people repeat a command that fails.
         for _ in 0..2 {
             let refused = outside.run("kubectl delete -k released --ignore-not-found").await;
             let refused = refused.expect_err("the definition is deleted").to_string();
@@ -63,7 +63,7 @@ impl Outside {
         let folder = command::testbed("outside", &[&image, &cloud.namespace]).await?;
         let outside = Rc::new(Self { folder, image });
         let after = outside.clone();
-        // Release 0.1.0 looks after one namespace here, and `install` would keep that.
+        // The released operator looks after one namespace here, and `install` would keep that.
         let install = "kubectl mesos install --image $IMAGE --watch-namespace ''";
         fixture.defer(async move { after.run(install).await.map(drop) });
         outside.run("kubectl mesos uninstall").await?;
@@ -83,7 +83,7 @@ impl Outside {
         command::shell(&environment, line).await
     }
 
-    /// Installs release 0.1.0 as its README says, with this image.
+    /// Installs the manifests of the newest recorded release, with this image.
     pub async fn install_released(&self, image: &str) -> Result {
         let line = format!(
             "kubectl kustomize released | sed 's|image: mesoscloud-operator$|image: {image}|' | kubectl apply --server-side --force-conflicts -f -

@@ -232,3 +232,22 @@ impl Snapshot {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use mesoscloud_support::released::{assert_kept, sample_names};
+
+    use super::*;
+    use crate::engine::Rules;
+
+    #[test]
+    fn every_released_metric_exists() {
+        let (metrics, state) = (Metrics::default(), State::new(Rules::default()));
+        metrics.count_response(StatusCode::OK);
+        let text = metrics.snapshot(Some((&state, Duration::ZERO))).to_text();
+        let names = sample_names(&text);
+        assert_kept("metric marathon_", |line| {
+            names.contains(line.trim_start_matches("metric "))
+        });
+    }
+}

@@ -1,14 +1,11 @@
-//! The real program with the state that release 1ae1563 has stored (`tests/stored/README.md`), whole and damaged. There is no master, so
-//! nothing changes by itself.
+//! The real program with the states that the releases in `releases/` have stored, whole and damaged. There is no master, so nothing changes
+//! by itself.
 
-use std::collections::BTreeMap;
-
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use futures::future::try_join_all;
 use mesoscloud_support::http::{self, Reply};
 use mesoscloud_support::marathon::{Marathon, Site};
 use mesoscloud_support::mesos::{Mesos, new_path};
+use mesoscloud_support::released::{Release, assert_kept, rest_api};
 use mesoscloud_support::{eventually, seconds};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -18,20 +15,20 @@ use zookeeper_client as zk;
 const CHECKED: &str = "127.0.0.1:15401";
 
 /// Marathons that have the stored state, and look for their master where there is none. The listener keeps their checks away from others.
-async fn stored_site(mesos: &Mesos) -> (Site, TcpListener) {
+async fn stored_site(mesos: &Mesos, release: Release) -> (Site, TcpListener) {
     let bind = async || TcpListener::bind(CHECKED).await.ok();
     let checked = eventually("the port of the stored checks is free", seconds(120), bind).await;
     let site = Site::new(&mesos.zookeeper, &new_path()).await;
-    let nodes = include_str!("../stored/1ae1563/nodes.json");
-    let nodes: BTreeMap<String, String> = serde_json::from_str(nodes).unwrap();
     let options = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
     site.client
         .mkdir(&site.path("mesoscloud"), &options)
         .await
         .unwrap();
-    let nodes = nodes.iter();
-    let nodes = nodes.map(|(name, content)| (node(&site, name), STANDARD.decode(content).unwrap()));
-    let nodes: Vec<_> = nodes.collect();
+    let nodes = release
+        .nodes("nodes.json")
+        .into_iter()
+        .filter(|(path, _)| path != "mesoscloud");
+    let nodes: Vec<_> = nodes.map(|(path, content)| (site.path(&path), content)).collect();
     let created = nodes
         .iter()
         .map(|(path, content)| site.client.create(path, content, &options));
@@ -62,13 +59,45 @@ pub async fn succeed(marathon: &Marathon, method: &str, path: &str, body: Value)
 }
 
 #[tokio::test]
+async fn every_released_route_is_served() {
+    let mesos = Mesos::shared().await;
+    let marathon = Site::new(&mesos.zookeeper, &new_path()).await.start();
+    marathon.wait_until_ready().await;
+    let now = rest_api::contract(marathon.port).await;
+    assert_kept("request ", |line| now.contains(line));
+}
+
+#[tokio::test]
 async fn every_stored_app_can_be_read_scaled_restarted_and_deleted() {
     let mesos = Mesos::shared().await;
-    let (site, _checked) = stored_site(&mesos).await;
+    for release in Release::all_with("nodes.json") {
+        use_every_app(&mesos, release).await;
+    }
+}
+
+#[tokio::test]
+async fn a_new_leader_guards_an_inherited_state_against_a_downgrade() {
+    let mesos = Mesos::shared().await;
+    let (site, _checked) = stored_site(&mesos, Release("36158ed2")).await;
+    let _marathon = site.start();
+    let guard = node(&site, "deployments/downgrade-guard");
+    eventually("the guard is stored", seconds(30), async || {
+        site.client.check_stat(&guard).await.unwrap()
+    })
+    .await;
+}
+
+async fn use_every_app(mesos: &Mesos, release: Release) {
+    let (site, _checked) = stored_site(mesos, release).await;
     let marathon = site.start();
     marathon.wait_until_ready().await;
-    let responses: Value = serde_json::from_str(include_str!("../stored/1ae1563/responses.json")).unwrap();
-    for path in ["/v2/apps/versioned/versions", "/v2/groups/site/versions"] {
+    let responses: Value = release.json("responses.json");
+    for path in responses
+        .as_object()
+        .unwrap()
+        .keys()
+        .filter(|path| path.ends_with("/versions"))
+    {
         assert_eq!(
             succeed(&marathon, "GET", path, Value::Null).await,
             responses[path]
@@ -94,7 +123,7 @@ async fn every_stored_app_can_be_read_scaled_restarted_and_deleted() {
             }
         }
     }
-    assert!(failures.is_empty(), "{failures:#?}");
+    assert!(failures.is_empty(), "{release:?}: {failures:#?}");
     assert_eq!(
         succeed(&marathon, "GET", "/v2/apps", Value::Null).await["apps"],
         json!([])
@@ -104,7 +133,7 @@ async fn every_stored_app_can_be_read_scaled_restarted_and_deleted() {
 #[tokio::test]
 async fn apps_with_unreadable_records_are_set_aside_until_they_are_replaced_or_deleted() {
     let mesos = Mesos::shared().await;
-    let (site, _checked) = stored_site(&mesos).await;
+    let (site, _checked) = stored_site(&mesos, Release("1ae1563")).await;
     for (name, content) in [
         ("apps/_full", &b"\x01\xff\xff\xff\xff"[..]),
         ("apps/_failed", b""),

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::server::{ApiServer, apply, create_namespace, manifest_objects};
 
-const RELEASED: &str = include_str!("../contract/manifests/1897a50.yaml");
+const RELEASED: &str = include_str!("../../../releases/1897a50/operator.yaml");
 const NAME: &str = "mesoscloud-operator";
 
 /// Runs Helm. Returns what it prints, or the error that it reports.

@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::create_cloud;
 use crate::server::{ApiServer, PATIENCE, api, apply, cloud, create_namespace, manifest_objects};
 
-const RELEASED: &str = include_str!("../contract/manifests/1897a50.yaml");
+const RELEASED: &str = include_str!("../../../releases/1897a50/operator.yaml");
 const CURRENT: &str = include_str!("../../../manifests/operator/operator.yaml");
 
 /// `kubectl delete -k` deletes everything in the manifests. People repeat it, because it reports the refusal as an error.

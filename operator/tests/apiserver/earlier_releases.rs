@@ -5,6 +5,7 @@ use kube::api::{DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::names::{HOST_PORTS_ANNOTATION, MANAGER};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
+use mesoscloud_support::released::Release;
 use serde_json::{Value, json};
 
 use crate::conditions::condition;
@@ -12,22 +13,19 @@ use crate::create_and_wait;
 use crate::marathon_app::says;
 use crate::server::{ApiServer, Operator, api, create_namespace, start_apps, wait_for_object};
 
-/// Namespaces, each with what the operator of that commit stored there for clouds whose pods served. It was recorded at such an API
-/// server as here, with Kubernetes' controllers, ZooKeeper and small programs for the rest beside it, or on the testbed's cluster, and
-/// has the fields that the operator or a user wrote. Beside it are the ports of the nodes that a later cloud gets.
-const STORED: [(&str, &str); 3] = [
-    ("stored-47a5b00", "5071 29000-29999"),
-    ("stored-1897a50", "5071 29000-29999"),
-    ("stored-9c0a67c", "5071 28000-28999"),
-];
-
 #[tokio::test(flavor = "multi_thread")]
 async fn what_earlier_operators_have_stored_stays_as_it_is() {
     let (_server, client) = ApiServer::shared().await;
-    for (namespace, free_ports) in STORED {
+    for release in Release::all_with("objects.json") {
+        let namespace = &*format!("stored-{}", release.0.replace('.', "-")).leak();
+        // The clouds of 9c0a67c were recorded next to another one.
+        let free_ports = if release.0 == "9c0a67c" {
+            "5071 28000-28999"
+        } else {
+            "5071 29000-29999"
+        };
         create_namespace(&client, namespace).await;
-        let stored = serde_json::from_str(&text(namespace)).unwrap();
-        let before = store(&client, namespace, stored).await;
+        let before = store(&client, namespace, release.json("objects.json")).await;
         let _operator = Operator::start(client.clone(), namespace).await;
         let clouds = Api::<MesosCloud>::namespaced(client.clone(), namespace);
         for cloud in clouds.list(&ListParams::default()).await.unwrap() {
@@ -47,12 +45,6 @@ async fn what_earlier_operators_have_stored_stays_as_it_is() {
             assert_unharmed(&before, &now.unwrap());
         }
     }
-}
-
-/// What was stored in this namespace.
-fn text(namespace: &str) -> String {
-    let file = format!("{}/tests/apiserver/{namespace}.json", env!("CARGO_MANIFEST_DIR"));
-    std::fs::read_to_string(file).unwrap()
 }
 
 /// Has the operator look after the apps, until it has read its record of them and looks for a Marathon for a new one.

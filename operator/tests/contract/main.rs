@@ -1,5 +1,5 @@
-//! Whatever users had with the first release works with this one: fields, commands, names, paths and messages. What they have stored is
-//! tested in `apiserver/earlier_releases.rs`, metrics in `runtime/metrics.rs`, and the commands of `kubectl mesos` in its own `lib.rs`.
+//! What the releases in `releases/` offered still works. The metrics are tested next to their definitions, the command lines of the other
+//! programs in their own crates, and stored objects in `apiserver/earlier_releases.rs`.
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
@@ -7,74 +7,48 @@ mod messages;
 mod rendered;
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
 
-use clap::CommandFactory as _;
-use mesoscloud_operator::command::Cli;
-use mesoscloud_support::released::{assert_accepts_released, released};
+use mesoscloud_support::released::{Contract, assert_kept, command_line, repository, schema, sources};
 use serde_json::{Value, json};
-
-/// Fields whose content Kubernetes defines.
-const OF_KUBERNETES: [&str; 8] = [
-    "affinity",
-    "conditions",
-    "configFrom",
-    "env",
-    "from",
-    "imagePullSecrets",
-    "resources",
-    "tolerations",
-];
 
 #[test]
 fn every_command_is_accepted() {
-    assert_accepts_released(&Cli::command());
+    command_line::assert_accepts_released(env!("CARGO_BIN_EXE_mesoscloud-operator").as_ref());
+}
+
+#[test]
+fn every_name_route_alert_chart_value_and_make_target_exists() {
+    let now = sources::contract(&repository());
+    for kind in ["route ", "alert ", "value ", "target "] {
+        assert_kept(kind, |line| now.contains(line));
+    }
+    let names = sources::names(&repository());
+    assert_kept("name ", |line| names.contains(line.trim_start_matches("name ")));
+}
+
+fn schemas() -> Contract {
+    let definitions = [mesoscloud_crds::definition(), mesoscloud_crds::app_definition()];
+    definitions
+        .iter()
+        .flat_map(|definition| schema::contract(&json!(definition)))
+        .collect()
+}
+
+#[test]
+fn every_printer_column_is_in_its_place() {
+    let now = schemas();
+    assert_kept("column ", |line| now.contains(line));
 }
 
 #[test]
 fn every_field_accepts_what_it_accepted() {
-    let mut now = BTreeMap::new();
-    for definition in [mesoscloud_crds::definition(), mesoscloud_crds::app_definition()] {
-        let kind = &definition.spec.names.kind;
-        let versions = definition.spec.versions.iter();
-        for version in versions.filter(|version| version.name == "v1alpha1") {
-            add_fields(&json!(version.schema)["openAPIV3Schema"], kind, &mut now);
-        }
-    }
-    for (path, released) in released::<BTreeMap<String, Value>>("fields") {
-        let now = now.get(&path).unwrap_or_else(|| panic!("{path} is missing"));
-        assert!(accepts_all(now, &released), "{path} was {released} and is {now}");
-    }
-}
-
-/// Adds the schema of each field without its description, the fields in it, and its rules.
-fn add_fields(schema: &Value, path: &str, fields: &mut BTreeMap<String, Value>) {
-    let mut own = schema.as_object().unwrap().clone();
-    own.retain(|name, _| !["description", "title", "x-kubernetes-validations"].contains(&name.as_str()));
-    let is_ours = !OF_KUBERNETES
-        .iter()
-        .any(|name| path.ends_with(&format!(".{name}")));
-    let children = [
-        ("properties", "."),
-        ("items", "[]"),
-        ("additionalProperties", ".*"),
-    ];
-    for (name, separator) in children {
-        let Some(content) = own.remove(name).filter(|_| is_ours) else {
-            continue;
-        };
-        if name != "properties" {
-            add_fields(&content, &format!("{path}{separator}"), fields);
-            continue;
-        }
-        // It is that of its fields.
-        own.remove("default");
-        for (name, field) in content.as_object().unwrap() {
-            add_fields(field, &format!("{path}{separator}{name}"), fields);
-        }
-    }
-    fields.insert(path.to_owned(), Value::Object(own));
+    let now = schemas();
+    let now: BTreeMap<_, _> = now.iter().filter_map(|line| line.split_once(": ")).collect();
+    assert_kept("field ", |line| {
+        let (field, released) = line.split_once(": ").unwrap();
+        now.get(field)
+            .is_some_and(|now| accepts_all(&now.parse().unwrap(), &released.parse().unwrap()))
+    });
 }
 
 /// Whether a field accepts every value that it accepted, and means the same if it is left out.
@@ -128,33 +102,4 @@ fn a_narrower_field_is_noticed() {
     for (now, expected) in table {
         assert_eq!(accepts_all(&now, &released), expected, "{now}");
     }
-}
-
-/// Conditions, reasons, events, labels, annotations and HTTP paths: users' programs compare, set and ask for them.
-#[test]
-fn every_name_is_still_in_the_sources_of_its_folder() {
-    for (folder, names) in released::<BTreeMap<String, Vec<String>>>("names") {
-        let sources = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(&folder));
-        for name in names {
-            assert!(
-                sources.contains(&format!("\"{name}\"")),
-                "{folder} has no {name:?}"
-            );
-        }
-    }
-}
-
-/// The sources in a folder, without tests.
-fn sources(folder: &Path) -> String {
-    let mut sources = String::new();
-    for entry in fs::read_dir(folder).unwrap() {
-        let path = entry.unwrap().path();
-        if path.is_dir() {
-            sources += &self::sources(&path);
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let source = fs::read_to_string(path).unwrap();
-            sources += source.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        }
-    }
-    sources
 }

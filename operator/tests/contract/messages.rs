@@ -4,10 +4,8 @@ use mesoscloud_common::cloud::message::{Message, read, write};
 use mesoscloud_common::cloud::preflight_failure::PreflightFailure;
 use mesoscloud_common::cloud::votes::Votes;
 use mesoscloud_sidecars::haproxy::ProxyState;
+use mesoscloud_support::released::Release;
 use serde_json::{Value, json};
-
-/// Messages of each release. Every release adds a file.
-const RELEASED: [&str; 1] = [include_str!("messages-0.1.0.json")];
 
 /// Reads the messages of a release, and writes messages for it.
 fn is_understood_both_ways<M: Message>(released: &Value) {
@@ -22,8 +20,8 @@ fn is_understood_both_ways<M: Message>(released: &Value) {
 
 #[test]
 fn releases_understand_each_other() {
-    for released in RELEASED {
-        let released: Value = serde_json::from_str(released).unwrap();
+    for release in Release::all_with("messages.json") {
+        let released: Value = release.json("messages.json");
         is_understood_both_ways::<ProxyState>(&released["mesos-proxy"]);
         is_understood_both_ways::<ProxyState>(&released["zk-proxy"]);
         is_understood_both_ways::<Votes>(&released["votes"]);

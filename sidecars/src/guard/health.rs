@@ -225,6 +225,8 @@ mod tests {
     #[test]
     fn every_metric_of_the_guard_that_is_monitored_exists() {
         let metrics = exposition::text(&Status::default().registry);
-        assert_has_monitored(&metrics, |name| name.starts_with("mesoscloud_guard_"));
+        assert_has_monitored(&metrics, |name| {
+            name.starts_with("mesoscloud_guard_") && !name.contains("_zookeeper_")
+        });
     }
 }

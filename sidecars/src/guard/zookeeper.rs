@@ -112,6 +112,7 @@ fn has_lost_a_thread(errors: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use mesoscloud_support::released::assert_has_monitored;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
 
@@ -128,6 +129,12 @@ mod tests {
             }
         });
         address
+    }
+
+    #[tokio::test]
+    async fn every_metric_that_is_monitored_exists() {
+        let metrics = metrics(&member("Mode: leader\n").await, Path::new("")).await;
+        assert_has_monitored(&metrics, |name| name.starts_with("mesoscloud_guard_zookeeper_"));
     }
 
     #[tokio::test]

@@ -1,12 +1,10 @@
 //! A restore says what it will change, and loses nothing unasked.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use mesoscloud_support::eventually;
+use mesoscloud_support::released::Release;
 use serde_json::{Value, json};
 
 use super::cluster::{APPS, CLOUDS, SETS, marathon_app, merge};
@@ -328,29 +326,31 @@ async fn an_archive_passes_through_pipes() {
     assert_eq!(site.content().await, before);
 }
 
-/// That release has written `1ae1563.tar.gz` of the state in `marathon/tests/stored/1ae1563`.
 #[tokio::test]
-async fn an_archive_of_the_first_release_is_restored_whole() {
-    let nodes = include_str!("../../../../marathon/tests/stored/1ae1563/nodes.json");
-    let site = Site::start(json!({}), vec![marathon_app("full")]).await;
-    for (name, data) in serde_json::from_str::<BTreeMap<String, String>>(nodes).unwrap() {
-        site.write(&name, &STANDARD.decode(data).unwrap()).await;
+async fn the_archives_of_all_releases_are_restored_whole() {
+    let site = Site::start(json!({}), Vec::new()).await;
+    for release in Release::all_with("backup.tar.gz") {
+        site.empty().await;
+        site.cluster
+            .change(|objects| objects.retain(|path, _| path.ends_with("/proxy")));
+        std::fs::copy(release.path("backup.tar.gz"), &site.file).unwrap();
+        let restore = ["restore", "--namespace=estate", "--cloud=cloud"];
+        let restored = printed(&site.cluster.run(&restore, &site.file).await);
+        let nodes = release.nodes("nodes.json");
+        let apps = nodes
+            .keys()
+            .filter(|path| path.starts_with("mesoscloud/apps/"))
+            .count();
+        assert!(
+            restored.contains(&format!("recreates    {apps} apps: /")),
+            "{restored}"
+        );
+        assert!(!restored.contains("cannot be read"), "{restored}");
+        site.client.sync("/").await.unwrap();
+        for (path, data) in nodes {
+            let now = site.client.get_data(&format!("{MARATHON}/{path}")).await;
+            assert_eq!(now.map(|(data, _)| data), Ok(data), "{release:?}: {path}");
+        }
+        assert!(site.cluster.get(&format!("{APPS}/full")).is_some());
     }
-    let stored = site.content().await;
-    site.empty().await;
-    site.cluster
-        .change(|objects| objects.retain(|path, _| path.ends_with("/proxy")));
-    std::fs::write(&site.file, include_bytes!("1ae1563.tar.gz")).unwrap();
-    let restored = printed(&site.cluster.run(&["restore"], &site.file).await);
-    let apps = stored
-        .keys()
-        .filter(|path| path.contains("/mesoscloud/apps/"))
-        .count();
-    assert!(
-        restored.contains(&format!("recreates    {apps} apps: /api/versions, ")),
-        "{restored}"
-    );
-    assert!(!restored.contains("cannot be read"), "{restored}");
-    assert_eq!(site.content().await, stored);
-    assert!(site.cluster.get(&format!("{APPS}/full")).is_some());
 }

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::mesos_anywhere;
 
-const CRON_JOB: &str = include_str!("cron-job-1ae1563.yaml");
+const CRON_JOB: &str = include_str!("../../../../releases/1ae1563/cron-job.yaml");
 const ID: &str = "/web";
 /// What Marathon computes anew for each answer.
 const COMPUTED: [&str; 5] = [

@@ -1,8 +1,8 @@
-//! Proves that a cloud of release 0.1.0 lives through every way to install a newer operator and to uninstall it.
+//! Proves that a cloud of the newest recorded release lives through every way to install a newer operator and to uninstall it.
 
 use mesoscloud_e2e::cloud::small_spec;
 use mesoscloud_e2e::{Cloud, Result, command, test};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::install::{KUBECTL, Outside, Way};
 
@@ -38,8 +38,12 @@ fn a_released_cloud_lives_through_every_way() -> Result {
         outside
             .install_released(&command::testbed("outside", &["released"]).await?)
             .await?;
-        let mut spec = small_spec(released_spec());
-        spec["marathon"] = released_marathon(&outside.image);
+        let spec = small_spec(json!({
+            // Compilers keep the machine busy meanwhile.
+            "zookeeper": {"maxSessionTimeout": 20000},
+            // An operator of one namespace does not know the ports of the sample cloud.
+            "slaves": {"basePort": 5081, "taskPorts": {"begin": 31900, "end": 31950}},
+        }));
         cloud.create(&spec).await?;
         cloud.wait_until_settled().await?;
         let before = cloud.pod_identities().await?;
@@ -51,27 +55,5 @@ fn a_released_cloud_lives_through_every_way() -> Result {
             outside.upgrade_and_uninstall(way, &cloud, &before).await?;
         }
         Ok(())
-    })
-}
-
-/// What release 0.1.0 needs to be told: it expects images in which the entrypoint starts a master and `/sbin/init` exists, and does not know
-/// the ports of the sample cloud.
-fn released_spec() -> Value {
-    json!({
-        // Compilers keep the machine busy meanwhile.
-        "zookeeper": {"maxSessionTimeout": 20000},
-        "masters": {"podOverrides": {"spec": {"containers": [{"name": "master", "command": ["mesos-master"]}]}}},
-        "slaves": {
-            "extraMounts": [{"hostPath": "/sbin/init", "mountPath": "/sbin/init"}],
-            "basePort": 5081, "taskPorts": {"begin": 31900, "end": 31950},
-        },
-    })
-}
-
-/// Release 0.1.0 takes Marathon from an image of its own. The one in today's operator image is configured in the same way.
-fn released_marathon(image: &str) -> Value {
-    json!({
-        "replicas": 1, "image": image, "resources": {"requests": {"cpu": "1m", "memory": "32Mi"}},
-        "podOverrides": {"spec": {"containers": [{"name": "marathon", "command": ["/mesoscloud-marathon"]}]}},
     })
 }

@@ -1,43 +1,47 @@
-//! The state that release 1ae1563 has stored (`tests/stored/README.md`) opens whole, and no task restarts.
+//! The states that the releases in `releases/` have stored open whole, and no task restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use mesoscloud_marathon_api::time::Timestamp;
+use mesoscloud_support::released::Release;
 use serde_json::{Value, json};
 
 use crate::engine::{Rules, State};
 
 pub(in crate::engine) type Records = BTreeMap<String, Vec<u8>>;
 
-fn read_nodes(file: &str) -> Records {
-    let nodes: BTreeMap<String, String> = serde_json::from_str(file).unwrap();
-    let nodes = nodes.into_iter().filter(|(_, content)| !content.is_empty());
-    let nodes = nodes.filter(|(name, _)| !name.starts_with("versions/"));
+/// The release with the most varied state, which other tests use as well.
+const FIRST: Release = Release("1ae1563");
+
+fn read_nodes(release: Release, file: &str) -> Records {
+    let nodes = release.nodes(file).into_iter();
+    let nodes =
+        nodes.filter_map(|(path, content)| Some((path.strip_prefix("mesoscloud/")?.to_owned(), content)));
     nodes
-        .map(|(name, content)| (name, STANDARD.decode(content).unwrap()))
+        .filter(|(name, content)| !content.is_empty() && !name.starts_with("versions/"))
         .collect()
 }
 
 pub(in crate::engine) fn stored_records() -> Records {
-    read_nodes(include_str!("../../../tests/stored/1ae1563/nodes.json"))
+    read_nodes(FIRST, "nodes.json")
 }
 
 /// What the release responded to a request.
-fn response(path: &str) -> Value {
-    let responses = include_str!("../../../tests/stored/1ae1563/responses.json");
-    serde_json::from_str::<Value>(responses).unwrap()[path].take()
+fn response(release: Release, path: &str) -> Value {
+    release.json::<Value>("responses.json")[path].take()
 }
 
-fn shown_apps() -> Vec<Value> {
-    let mut shown = response("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure");
-    serde_json::from_value(shown["apps"].take()).unwrap()
+fn state_of(release: Release) -> State {
+    open_after(release, &read_nodes(release, "nodes.json"))
 }
 
 /// The state of a leader that has just read these records.
 pub(in crate::engine) fn open(records: &Records) -> State {
+    open_after(FIRST, records)
+}
+
+fn open_after(release: Release, records: &Records) -> State {
     let mut state = State::new(Rules {
         launch_timeout: Duration::from_secs(300),
         revive_interval: Duration::from_secs(1),
@@ -50,7 +54,7 @@ pub(in crate::engine) fn open(records: &Records) -> State {
         }
     }
     state.complete_restore();
-    let version = response("/v2/groups?embed=group.groups")["version"].take();
+    let version = response(release, "/v2/groups?embed=group.groups")["version"].take();
     state.now = serde_json::from_value::<Timestamp>(version).unwrap() + Duration::from_secs(5);
     state
 }
@@ -70,7 +74,10 @@ pub(in crate::engine) struct Activity {
 
 /// Leads for 90 seconds, while Mesos has the tasks that the release knew, and offers every agent that is reachable.
 pub(in crate::engine) fn lead(state: &mut State) -> Activity {
-    let stored = open(&stored_records());
+    lead_after(&state_of(FIRST), state)
+}
+
+fn lead_after(stored: &State, state: &mut State) -> Activity {
     let subscribed = json!({"framework_id": {"value": stored.framework}});
     handle(state, json!({"type": "SUBSCRIBED", "subscribed": subscribed}));
     let mut activity = Activity::default();
@@ -127,25 +134,40 @@ pub(in crate::engine) fn offer(agent: u32) -> Value {
 
 /// The tasks that the release had killed already.
 pub(in crate::engine) fn killed_before() -> BTreeSet<String> {
-    let state = open(&stored_records());
+    killed_in(&state_of(FIRST))
+}
+
+fn killed_in(state: &State) -> BTreeSet<String> {
     let killed = state.tasks.values().filter(|task| task.killed_at.is_some());
     killed.map(|task| task.id.clone()).collect()
 }
 
 #[test]
 fn everything_is_shown_as_before() {
-    let (state, apps) = (open(&stored_records()), shown_apps());
+    Release::all_with("nodes.json")
+        .into_iter()
+        .for_each(assert_is_shown_as_before);
+    let versions = json!(state_of(FIRST).history.versions("/site"));
+    assert_eq!(versions, response(FIRST, "/v2/groups/site/versions"));
+}
+
+fn assert_is_shown_as_before(release: Release) {
+    let state = state_of(release);
+    let mut shown = response(release, "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure");
+    let apps: Vec<Value> = serde_json::from_value(shown["apps"].take()).unwrap();
     assert_eq!(state.unreadable, BTreeMap::new());
-    assert_eq!((state.apps.len(), apps.len()), (35, 35));
+    assert_eq!(state.apps.len(), apps.len());
     for mut shown in apps {
         let id = shown["id"].as_str().unwrap().to_owned();
         let tasks = state.tasks_of(&id);
         assert_eq!(tasks.len(), shown["tasks"].as_array().unwrap().len(), "{id}");
         for (index, task) in tasks.iter().enumerate() {
             let mut now = json!(task.view());
-            // The release did not show TASK_KILLING.
+            // 1ae1563 did not show TASK_KILLING.
             now["state"] = json!(task.state);
-            for field in "id appId host slaveId state ports ipAddresses stagedAt startedAt version".split(' ')
+            for field in
+                "id appId host slaveId state ports ipAddresses stagedAt startedAt version localVolumes"
+                    .split(' ')
             {
                 assert_eq!(now[field], shown["tasks"][index][field], "{field} of {id}");
             }
@@ -156,7 +178,7 @@ fn everything_is_shown_as_before() {
         let fields = shown.as_object_mut().unwrap();
         fields.retain(|name, _| !is_embedded(name));
         let mut now = json!(state.apps[&id]);
-        // The release kept any JSON there, and ran no app that had some.
+        // 1ae1563 kept any JSON there, and ran no app that had some.
         if let Some(limits) = now.as_object_mut().unwrap().remove("resourceLimits")
             && id == "/odd/fine-limits"
         {
@@ -165,7 +187,7 @@ fn everything_is_shown_as_before() {
         fields.remove("resourceLimits");
         assert_eq!(now, shown, "{id}");
     }
-    let deployments = response("/v2/deployments");
+    let deployments = response(release, "/v2/deployments");
     let deployments = deployments.as_array().unwrap();
     assert_eq!(state.deployments.iter().count(), deployments.len());
     for (deployment, shown) in state.deployments.iter().zip(deployments) {
@@ -173,34 +195,31 @@ fn everything_is_shown_as_before() {
         assert_eq!(json!(deployment.steps), shown["steps"]);
         assert_eq!(deployment.current + 1, shown["currentStep"]);
     }
-    let mut groups = vec![response("/v2/groups?embed=group.groups")];
+    let mut groups = vec![response(release, "/v2/groups?embed=group.groups")];
     while let Some(shown) = groups.pop() {
         let group = json!(state.groups[shown["id"].as_str().unwrap()]);
         assert_eq!(group["version"], shown["version"]);
         assert_eq!(group["dependencies"], shown["dependencies"]);
         groups.extend(shown["groups"].as_array().unwrap().clone());
     }
-    let versions = json!(state.history.versions("/site"));
-    assert_eq!(versions, response("/v2/groups/site/versions"));
 }
 
 #[test]
 fn the_app_that_the_release_could_not_read_back_is_recovered() {
     let mut records = stored_records();
-    records.extend(read_nodes(include_str!(
-        "../../../tests/stored/1ae1563/deeply-nested.json"
-    )));
+    records.extend(read_nodes(FIRST, "deeply-nested.json"));
     assert_eq!(open(&records).apps["/deep"].cmd.as_deref(), Some("x"));
 }
 
 #[test]
 fn no_task_is_killed_or_launched() {
-    let mut state = open(&stored_records());
     let ids = |state: &State| -> Vec<String> { state.tasks.values().map(|task| task.id.clone()).collect() };
-    let before = ids(&state);
-    let activity = lead(&mut state);
-    assert_eq!(activity.killed.len(), 2);
-    assert_eq!(activity.killed, killed_before());
-    assert_eq!(activity.launches, 0);
-    assert_eq!(ids(&state), before);
+    assert_eq!(killed_before().len(), 2);
+    for release in Release::all_with("nodes.json") {
+        let (before, mut state) = (state_of(release), state_of(release));
+        let activity = lead_after(&before, &mut state);
+        assert_eq!(activity.killed, killed_in(&before), "{release:?}");
+        assert_eq!(activity.launches, 0, "{release:?}");
+        assert_eq!(ids(&state), ids(&before), "{release:?}");
+    }
 }

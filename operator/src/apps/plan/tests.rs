@@ -103,7 +103,7 @@ fn name(decision: &Decision) -> &'static str {
 
 #[test]
 fn apps_that_an_earlier_operator_has_recorded_stay_with_their_marathon_apps() {
-    let stored = include_str!("../../../tests/apiserver/stored-1897a50.json");
+    let stored = include_str!("../../../../releases/1897a50/objects.json");
     let (mut declared, mut record) = (Vec::new(), Record::new());
     for mut object in serde_json::from_str::<Vec<Value>>(stored).unwrap() {
         if object["kind"] == "MarathonApp" {

@@ -67,7 +67,8 @@ mod tests {
     /// while it has its default value: otherwise the next release recreates the pods of every cloud without approval.
     #[test]
     fn a_newer_operator_finds_the_same_cause() {
-        let stored: Value = serde_json::from_str(include_str!("stored-0.1.0.json")).unwrap();
+        let stored: Value =
+            serde_json::from_str(include_str!("../../../../releases/1897a50/spec.json")).unwrap();
         let released = Component::ALL
             .into_iter()
             .filter(|component| *component != Component::AppsProxy);
