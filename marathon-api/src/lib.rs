@@ -29,7 +29,6 @@ mod normalize;
 pub mod outgoing;
 mod pattern;
 pub mod ports;
-pub mod record;
 mod request;
 pub mod responses;
 pub mod schema;

@@ -39,8 +39,8 @@ fn below<'a>(path: &'a str, marathon: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use mesoscloud_marathon_api::record;
     use mesoscloud_marathon_api::stored::inventory::Writer;
+    use mesoscloud_marathon_api::stored::record;
     use mesoscloud_marathon_api::takeover::{Mark, Phase};
     use serde_json::json;
 

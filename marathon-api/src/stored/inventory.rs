@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::instance::summary;
 use super::original::Layout;
 use super::own::{Key, OLDEST_WRITER, OWN_DIRECTORY, VERSIONS, part_of_node, task_ids};
+use super::record::decode;
 use crate::id::unflatten;
-use crate::record::decode;
 use crate::takeover::{MARK_NODE, Mark, Phase};
 
 /// Which Marathon has written a state.

@@ -15,3 +15,4 @@ pub mod inventory;
 pub mod original;
 pub mod own;
 pub mod protobuf;
+pub mod record;

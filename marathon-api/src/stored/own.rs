@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::record::decode;
+use super::record::decode;
 use crate::responses::envelopes::{Identified, One};
 
 /// The directory with all that it stores. The other names here are relative to it.

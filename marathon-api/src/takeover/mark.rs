@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The name of the node, below Marathon's path. It contains a [`Mark`] as a [record](crate::record). An empty node means the same as none.
+/// The name of the node, below Marathon's path. It contains a [`Mark`] as a [record](crate::stored::record). An empty node means the same as none.
 pub const MARK_NODE: &str = "takeover";
 
 /// How far a takeover has come.

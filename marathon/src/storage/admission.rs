@@ -1,7 +1,7 @@
 //! Whether this Marathon may stand for election where an original is, or was.
 
-use mesoscloud_marathon_api::record::decode;
 use mesoscloud_marathon_api::stored::original::{FENCE, STORAGE_VERSION};
+use mesoscloud_marathon_api::stored::record::decode;
 use mesoscloud_marathon_api::takeover::{MARK_NODE, Mark, Phase};
 use zookeeper_client as zk;
 

@@ -5,9 +5,9 @@ use std::collections::HashSet;
 
 use futures::future::{join_all, try_join_all};
 use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::record::{decode, encode};
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::stored::own::VERSIONS;
+use mesoscloud_marathon_api::stored::record::{decode, encode};
 use tokio::sync::mpsc;
 use zookeeper_client as zk;
 

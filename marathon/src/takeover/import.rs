@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
-use mesoscloud_marathon_api::record::encode;
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::stored::instance::ReservationState;
 use mesoscloud_marathon_api::stored::original::Layout;
 use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
+use mesoscloud_marathon_api::stored::record::encode;
 use mesoscloud_marathon_api::takeover::Original;
 use mesoscloud_marathon_api::task::IpAddress;
 use mesoscloud_marathon_api::time::Timestamp;

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use mesoscloud_marathon_api::record::{decode, encode};
 use mesoscloud_marathon_api::stored::original::{ELECTIONS, FENCE, STORAGE_VERSION};
 use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
+use mesoscloud_marathon_api::stored::record::{decode, encode};
 use mesoscloud_marathon_api::takeover::{MARK_NODE, Mark, Obstacle, Outcome, Phase, Report};
 use mesoscloud_marathon_api::time::Timestamp;
 

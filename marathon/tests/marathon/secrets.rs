@@ -4,7 +4,7 @@ use std::fs;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use http_body_util::BodyExt as _;
-use mesoscloud_marathon_api::record;
+use mesoscloud_marathon_api::stored::record;
 use mesoscloud_support::marathon::Site;
 use mesoscloud_support::mesos::Mesos;
 use mesoscloud_support::{eventually, free_port, http, seconds};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use mesoscloud_marathon_api::record::encode;
+use mesoscloud_marathon_api::stored::record::encode;
 use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use zookeeper_client::{Acls, Client, CreateMode};

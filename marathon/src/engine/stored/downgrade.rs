@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::definition::{CheckProtocol, HealthCheck};
-use mesoscloud_marathon_api::record::encode;
+use mesoscloud_marathon_api::stored::record::encode;
 
 use crate::engine::effects::Key;
 use crate::engine::state::State;

@@ -1,12 +1,12 @@
 //! How the state is stored: as records, each with a name and everything that belongs to one [`Key`].
-//! [`mesoscloud_marathon_api::record`] has their bytes, and [`super::unreadable`] says what happens if one is damaged.
+//! [`mesoscloud_marathon_api::stored::record`] has their bytes, and [`super::unreadable`] says what happens if one is damaged.
 
 use std::collections::BTreeMap;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::HealthCheck;
-use mesoscloud_marathon_api::record::{decode, encode};
 use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::stored::record::{decode, encode};
 use serde::{Deserialize, Serialize};
 
 use super::downgrade::GUARD;

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::record::encode;
 use mesoscloud_marathon_api::stored::inventory::Inventory;
 use mesoscloud_marathon_api::stored::original::{FENCE, Layout, STORAGE_VERSION};
+use mesoscloud_marathon_api::stored::record::encode;
 use mesoscloud_marathon_api::takeover::{
     ChangeKind, MARK_NODE, Original, Outcome, Responses, read_definition,
 };
