@@ -24,6 +24,6 @@ pub mod testbed;
 pub mod wait;
 pub mod zookeeper;
 
-pub use port::free_port;
+pub use port::{free_port, serve_router};
 pub use program::Program;
 pub use wait::{eventually, seconds};

@@ -33,3 +33,23 @@ where
     api.patch(name, &PatchParams::default(), &Patch::Merge(fields))
         .await
 }
+
+/// A MesosCloud with this name and spec.
+pub fn declared_cloud(name: &str, spec: impl Serialize) -> Value {
+    json!({"apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": {"name": name}, "spec": spec})
+}
+
+/// A JSON object in which these top-level fields are added or replaced.
+pub fn with_fields(mut object: Value, fields: impl Serialize) -> Value {
+    object
+        .as_object_mut()
+        .unwrap()
+        .append(json!(fields).as_object_mut().unwrap());
+    object
+}
+
+/// JSON as the type that a test needs.
+#[track_caller]
+pub fn typed<T: DeserializeOwned>(json: Value) -> T {
+    serde_json::from_value(json).unwrap()
+}

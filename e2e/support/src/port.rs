@@ -44,3 +44,11 @@ mod tests {
         assert!(reserve(listener.local_addr().unwrap().port()).is_none());
     }
 }
+
+/// Serves on a free port of loopback until the test ends.
+pub async fn serve_router(router: axum::Router) -> std::net::SocketAddr {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    tokio::spawn(async move { axum::serve(listener, router).await });
+    address
+}
