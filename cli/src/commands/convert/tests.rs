@@ -178,7 +178,13 @@ fn an_app_that_is_bound_to_a_slave_gets_a_remark() {
 fn a_malformed_app_is_converted_or_refused_with_a_known_reason() {
     for app in malformed() {
         if let Err(reason) = converted(app.clone()) {
-            let known = ["without an image", "operator must be", "missing field `secret`"];
+            let known = [
+                "without an image",
+                "operator must be",
+                "missing field `secret`",
+                "unknown protocol",
+                "add it to volumes",
+            ];
             assert!(
                 known.iter().any(|known| reason.contains(known)),
                 "{reason}: {app}"
