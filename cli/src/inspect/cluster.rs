@@ -206,20 +206,15 @@ fn docker(spec: &MesosCloudSpec, slaves: Option<&Members>, nodes: &Answer<Vec<No
 
 #[cfg(test)]
 mod tests {
-    use serde::de::DeserializeOwned;
+    use mesoscloud_support::objects::typed;
     use serde_json::{Value, json};
 
     use super::*;
 
-    /// An object as an API server sends it.
-    fn object<T: DeserializeOwned>(object: Value) -> T {
-        serde_json::from_value(object).unwrap()
-    }
-
     #[test]
     fn old_versions_and_ipv6_are_refused() {
         for (minor, expected) in [("29", "✗"), ("30", "✓"), ("35+", "✓")] {
-            let found = version(&object(json!({"major": "1", "minor": minor}))).to_string();
+            let found = version(&typed(json!({"major": "1", "minor": minor}))).to_string();
             assert!(found.starts_with(expected), "{found}");
         }
         for (address, expected) in [
@@ -227,7 +222,7 @@ mod tests {
             (json!("fd00::1"), "✗"),
             (Value::Null, "!"),
         ] {
-            let found = ipv4(&object(json!({"spec": {"clusterIP": address}}))).to_string();
+            let found = ipv4(&typed(json!({"spec": {"clusterIP": address}}))).to_string();
             assert!(found.starts_with(expected), "{address}: {found}");
         }
     }
@@ -235,7 +230,7 @@ mod tests {
     #[test]
     fn a_class_is_found_by_its_name_or_as_the_default() {
         let class = |name: &str, year: i32, is_default: &str, grows: bool| -> StorageClass {
-            object(json!({
+            typed(json!({
                 "metadata": {
                     "name": name, "creationTimestamp": format!("{year}-01-01T00:00:00Z"), "annotations": {IS_DEFAULT[0]: is_default},
                 },
@@ -270,14 +265,14 @@ mod tests {
             assert!(found.starts_with(expected), "{found}");
         }
         let spec = json!({"zookeeper": {"storage": {"storageClassName": "new"}}});
-        assert_eq!(storage(&object(spec), &all).len(), 2);
+        assert_eq!(storage(&typed(spec), &all).len(), 2);
         assert_eq!(storage(&MesosCloudSpec::default(), &all).len(), 1);
     }
 
     #[test]
     fn docker_is_known_only_where_something_proves_it() {
         let node = |runtime: &str| {
-            object(json!({
+            typed(json!({
                 "metadata": {"labels": {"kubernetes.io/os": "linux"}},
                 "status": {"nodeInfo": {"containerRuntimeVersion": format!("{runtime}://1.7")}},
             }))
@@ -309,7 +304,7 @@ mod tests {
             ),
         ] {
             let nodes = runtimes.iter().map(|runtime| node(runtime)).collect();
-            let found = docker(&object(json!({"slaves": spec})), slaves.as_ref(), &Ok(nodes)).to_string();
+            let found = docker(&typed(json!({"slaves": spec})), slaves.as_ref(), &Ok(nodes)).to_string();
             assert!(found.starts_with(expected), "{spec} {runtimes:?}: {found}");
         }
     }

@@ -226,14 +226,10 @@ mod tests {
     use std::path::Path;
 
     use mesoscloud_support::manifests::{documents, snapshot};
-    use serde::de::DeserializeOwned;
+    use mesoscloud_support::objects::typed;
     use serde_json::{Value, json};
 
     use super::*;
-
-    fn object<T: DeserializeOwned>(object: Value) -> T {
-        serde_json::from_value(object).unwrap()
-    }
 
     /// The objects of this kind in a YAML file.
     fn of_kind(manifest: &str, kind: &str) -> Vec<Value> {
@@ -248,13 +244,13 @@ mod tests {
         for sample in ["cluster.yaml", "cluster-pod-engine.yaml", "kind.yaml"] {
             let manifest = fs::read_to_string(root.join("manifests").join(sample)).unwrap();
             let cloud = of_kind(&manifest, "MesosCloud").remove(0);
-            let spec: MesosCloudSpec = object(cloud["spec"].clone());
+            let spec: MesosCloudSpec = typed(cloud["spec"].clone());
             let rendered = snapshot(sample);
             let requested = |kind: &str| -> Size {
                 let workloads = of_kind(&rendered, kind).into_iter();
                 let requested = workloads.map(|workload| {
                     let replicas = workload["spec"]["replicas"].as_i64().unwrap_or(1);
-                    let pod = object(workload["spec"]["template"]["spec"].clone());
+                    let pod = typed(workload["spec"]["template"]["spec"].clone());
                     requested_by(&pod).times(replicas.try_into().unwrap())
                 });
                 requested.sum()
@@ -274,7 +270,7 @@ mod tests {
 
     fn node(name: &str, cpu: &str, memory: &str, taint: Option<&str>) -> Node {
         let taints = taint.map(|key| json!([{"key": key, "effect": "NoSchedule"}]));
-        object(json!({
+        typed(json!({
             "metadata": {"name": name, "labels": {"kubernetes.io/os": "linux"}}, "spec": {"taints": taints},
             "status": {"allocatable": {"cpu": cpu, "memory": memory}},
         }))
@@ -329,8 +325,8 @@ mod tests {
         ] {
             let nodes: Vec<_> = nodes.into_iter().cloned().collect();
             let container = json!({"name": "a", "resources": {"requests": {"cpu": other}}});
-            let pod: Pod = object(json!({"spec": {"nodeName": "large", "containers": [container]}}));
-            let found = room(&object(spec.clone()), free(&nodes, [&pod].into_iter()), grows).to_string();
+            let pod: Pod = typed(json!({"spec": {"nodeName": "large", "containers": [container]}}));
+            let found = room(&typed(spec.clone()), free(&nodes, [&pod].into_iter()), grows).to_string();
             let [mark, text] = expected;
             assert!(
                 found.starts_with(mark) && found.contains(text),
@@ -341,7 +337,7 @@ mod tests {
 
     #[test]
     fn taints_are_tolerated_as_by_the_scheduler() {
-        let taint = object(json!({"key": "gpu", "value": "a", "effect": "NoSchedule"}));
+        let taint = typed(json!({"key": "gpu", "value": "a", "effect": "NoSchedule"}));
         for (toleration, expected) in [
             (json!({"operator": "Exists"}), true),
             (json!({"key": "gpu", "operator": "Exists"}), true),
@@ -352,7 +348,7 @@ mod tests {
             (json!({}), false),
         ] {
             assert_eq!(
-                tolerates(&object(toleration.clone()), &taint),
+                tolerates(&typed(toleration.clone()), &taint),
                 expected,
                 "{toleration}"
             );

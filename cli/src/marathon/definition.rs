@@ -145,6 +145,8 @@ fn is_same(a: &Value, b: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use mesoscloud_support::objects::with_fields;
+
     use super::*;
 
     /// The definition of an app of the original Marathon, without its defaults.
@@ -173,10 +175,7 @@ mod tests {
             (json!({"ports": [1, 2], "container": mapped}), true),
         ] {
             let plain = json!({"id": "/web", "cmd": "x"});
-            let mut app = plain.clone();
-            app.as_object_mut()
-                .unwrap()
-                .extend(fields.as_object().unwrap().clone());
+            let app = with_fields(plain.clone(), fields);
             assert_eq!(
                 without_defaults(&app, &Implementation::MesosCloud),
                 if is_kept { app } else { plain }
@@ -224,12 +223,8 @@ mod tests {
         ] {
             let recorded: Value = serde_json::from_str(recorded).unwrap();
             let exported = short(&recorded["GET /v2/apps"][1]["apps"][0]);
-            let mut expected =
-                json!({"id": "/t", "cmd": "sleep 1000", "instances": 1, "cpus": 0.1, "mem": 32});
-            expected
-                .as_object_mut()
-                .unwrap()
-                .extend(ports.as_object().unwrap().clone());
+            let plain = json!({"id": "/t", "cmd": "sleep 1000", "instances": 1, "cpus": 0.1, "mem": 32});
+            let expected = with_fields(plain, ports);
             assert!(is_same(&exported, &expected), "{exported}");
         }
     }

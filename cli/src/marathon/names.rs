@@ -57,6 +57,7 @@ impl Names {
 #[cfg(test)]
 mod tests {
     use mesoscloud_crds::MarathonApp;
+    use mesoscloud_support::objects::{declared_app, typed};
     use serde_json::json;
 
     use super::*;
@@ -75,11 +76,7 @@ mod tests {
 
     /// The MarathonApp of this name, with the app `front`.
     fn marathon_app(name: &str) -> MarathonApp {
-        let declared = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name},
-            "spec": {"cloudRef": {"name": "blue"}, "app": {"id": "front/"}},
-        });
-        serde_json::from_value(declared).unwrap()
+        typed(declared_app(name, "blue", json!({"id": "front/"})))
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::process::Output;
 use serde_json::json;
 
 use crate::cluster::api::failure;
-use crate::cluster::objects::{CLOUDS, condition};
+use crate::cluster::objects::{CLOUDS, app_object, condition};
 use crate::cluster::{Cluster, Marathon};
 use crate::{printed, told};
 
@@ -29,7 +29,7 @@ async fn check_file(cluster: &Cluster, text: &str) -> Output {
 
 #[tokio::test]
 async fn a_cluster_is_checked_for_the_cloud_in_a_file() {
-    let cluster = Cluster::start(&Marathon::start(json!([])).await, json!([])).await;
+    let cluster = Cluster::with_apps(json!([])).await;
     let found = printed(&check_file(&cluster, &CLOUD.replace("CLASS", "fast")).await);
     let expected = r#"the cluster, for MesosCloud blue
 ✓ Kubernetes 1.35 is new enough
@@ -70,7 +70,7 @@ async fn a_cluster_is_checked_for_the_cloud_in_a_file() {
 async fn a_cloud_is_checked_with_its_apps() {
     let text = "\u{1b}]0;taken over\u{7}\u{202e}";
     let app = json!({"id": format!("/{text}"), "instances": 2, "tasksRunning": 1});
-    let cluster = Cluster::start(&Marathon::start(json!([app])).await, json!([])).await;
+    let cluster = Cluster::with_apps(json!([app])).await;
     let output = cluster.ask(&["check"]).await;
     let found = String::from_utf8(output.stdout.clone()).unwrap();
     for expected in [
@@ -124,11 +124,9 @@ async fn a_marathon_app_that_cannot_work_is_listed_once() {
         condition("Ready", "True", "ContainerNotSupported", problem),
         condition("Ready", "False", "Deploying", "0 of 1 instances"),
     ] {
-        let declared = json!([{
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web", "namespace": "estate"},
-            "spec": {"cloudRef": {"name": "cloud"}, "app": app}, "status": {"conditions": [ready]},
-        }]);
-        let cluster = Cluster::start(&Marathon::start(json!([app])).await, declared).await;
+        let mut declared = app_object("web", app.clone());
+        declared["status"] = json!({"conditions": [ready]});
+        let cluster = Cluster::start(&Marathon::start(json!([app])).await, json!([declared])).await;
         let found = String::from_utf8(cluster.ask(&["check"]).await.stdout).unwrap();
         assert_eq!(found.matches(problem).count(), 1, "{found}");
     }

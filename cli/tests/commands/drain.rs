@@ -3,24 +3,20 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, Marathon};
+use crate::cluster::Cluster;
 use crate::{printed, told};
 
 /// Longest wait for a line that is printed at once.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-async fn cluster(apps: Value) -> Cluster {
-    Cluster::start(&Marathon::start(apps).await, json!([])).await
-}
-
 #[tokio::test]
 async fn a_slave_only_leaves_while_no_app_lacks_an_instance() {
     // As after a drain that was interrupted, or found no room.
-    let cluster = cluster(json!([{"id": "/web", "instances": 2, "tasksRunning": 1}])).await;
+    let cluster = Cluster::with_apps(json!([{"id": "/web", "instances": 2, "tasksRunning": 1}])).await;
     let mut drain = cluster.command(&["drain", "old"]);
     let mut drain = drain.stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(drain.stderr.take().unwrap()).lines();
@@ -32,7 +28,7 @@ async fn a_slave_only_leaves_while_no_app_lacks_an_instance() {
 
 #[tokio::test]
 async fn a_drained_node_is_named_with_the_way_back_before_its_slaves_leave() {
-    let cluster = cluster(json!([{"id": "/web", "instances": 2, "tasksRunning": 2}])).await;
+    let cluster = Cluster::with_apps(json!([{"id": "/web", "instances": 2, "tasksRunning": 2}])).await;
     let drained = printed(&cluster.ask(&["drain", "old"]).await);
     let lines: Vec<_> = drained.lines().collect();
     assert!(lines[0].contains("`kubectl mesos drain old --undo`"), "{drained}");
@@ -41,7 +37,7 @@ async fn a_drained_node_is_named_with_the_way_back_before_its_slaves_leave() {
 
 #[tokio::test]
 async fn a_cloud_without_marathon_is_named_and_does_not_stop_force() {
-    let cluster = cluster(json!("none")).await;
+    let cluster = Cluster::with_apps(json!("none")).await;
     let refused = cluster.ask(&["drain", "old"]).await;
     let error = told(&refused);
     assert!(
@@ -55,7 +51,7 @@ async fn a_cloud_without_marathon_is_named_and_does_not_stop_force() {
 
 #[tokio::test]
 async fn it_is_never_limited_to_one_cloud() {
-    let cluster = cluster(json!([])).await;
+    let cluster = Cluster::with_apps(json!([])).await;
     for option in ["--cloud", "--namespace"] {
         let refused = cluster.ask(&["drain", "old", option, "estate"]).await;
         let error = told(&refused);

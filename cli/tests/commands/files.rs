@@ -4,11 +4,12 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use super::cluster::command;
+use super::cluster::run_in;
 use super::told;
 
 pub const CONVERT: &[&str] = &["convert", "--from", "apps"];
 pub const EXPORT: &[&str] = &["export", "--cloud", "cloud", "--from", "apps"];
+const TO_FOLDERS: &[&str] = &["convert", "--from", "apps", "--to", "k8s", "--secrets", "secrets"];
 
 /// Files, a command, and words that are in what it prints. Words after `!` are not.
 pub type Case = (
@@ -32,11 +33,7 @@ pub fn folder(files: &[(&str, &str)]) -> TempDir {
 pub async fn check(cases: &[Case]) {
     for (files, arguments, words) in cases {
         let folder = folder(files);
-        let output = command(arguments)
-            .current_dir(folder.path())
-            .output()
-            .await
-            .unwrap();
+        let output = run_in(folder.path(), arguments).await;
         let printed = String::from_utf8(output.stdout.clone()).unwrap() + &told(&output);
         for word in *words {
             let is_there = word
@@ -283,14 +280,7 @@ async fn each_environment_keeps_its_own_folder() {
     };
     let (live, test) = (web(3), web(1));
     let folder = folder(&[("live/web.json", &live), ("test/web.json", &test)]);
-    let run = async || {
-        let arguments = ["convert", "--from", "apps", "--to", "k8s", "--secrets", "secrets"];
-        command(&arguments)
-            .current_dir(folder.path())
-            .output()
-            .await
-            .unwrap()
-    };
+    let run = async || run_in(folder.path(), TO_FOLDERS).await;
     let read = |path: &str| fs::read_to_string(folder.path().join(path)).unwrap();
     assert!(run().await.status.success());
     let first = read("k8s/live/web.yaml");
@@ -323,12 +313,11 @@ async fn converting_again_names_what_it_leaves_alone() {
     let gone = old.replace("ale", "gone");
     let folder = folder(&[("ale.json", &old), ("bun.json", &bun), ("gone.json", &gone)]);
     let run = async |more: &[&str]| {
-        let arguments = ["convert", "--from", "apps", "--to", "k8s", "--secrets", "secrets"];
-        let mut command = command(&[&arguments, more].concat());
-        let output = command.current_dir(folder.path()).output().await.unwrap();
+        let output = run_in(folder.path(), &[TO_FOLDERS, more].concat()).await;
         (output.status.success(), told(&output))
     };
     let path = |name: &str| folder.path().join(name);
+    let read = |name: &str| fs::read_to_string(path(name)).unwrap();
     assert_eq!(run(&[]).await, (true, String::new()));
 
     fs::write(path("apps/ale.json"), old.replace("sesame", "poppy")).unwrap();
@@ -340,16 +329,8 @@ async fn converting_again_names_what_it_leaves_alone() {
         "{told}"
     );
     assert!(told.contains(":\nk8s/gone.yaml\nsecrets/gone.yaml\n"), "{told}");
-    assert!(
-        fs::read_to_string(path("k8s/bun.yaml"))
-            .unwrap()
-            .contains("large")
-    );
-    assert!(
-        fs::read_to_string(path("secrets/ale.yaml"))
-            .unwrap()
-            .contains("sesame")
-    );
+    assert!(read("k8s/bun.yaml").contains("large"));
+    assert!(read("secrets/ale.yaml").contains("sesame"));
 
     // The others were not asked for.
     assert_eq!(run(&["/bun"]).await, (true, String::new()));
@@ -357,11 +338,7 @@ async fn converting_again_names_what_it_leaves_alone() {
         fs::remove_file(path(file)).unwrap();
     }
     assert_eq!(run(&[]).await, (true, String::new()));
-    assert!(
-        fs::read_to_string(path("secrets/ale.yaml"))
-            .unwrap()
-            .contains("poppy")
-    );
+    assert!(read("secrets/ale.yaml").contains("poppy"));
 }
 
 #[tokio::test]
@@ -370,8 +347,6 @@ async fn the_folder_of_secrets_exists_even_without_any() {
         "web.json",
         r#"{"id": "/web", "container": {"docker": {"image": "web:1"}}}"#,
     )]);
-    let arguments = ["convert", "--from", "apps", "--to", "k8s", "--secrets", "secrets"];
-    let output = command(&arguments).current_dir(folder.path()).output().await;
-    assert!(output.unwrap().status.success());
+    assert!(run_in(folder.path(), TO_FOLDERS).await.status.success());
     assert_eq!(fs::read_dir(folder.path().join("secrets")).unwrap().count(), 0);
 }

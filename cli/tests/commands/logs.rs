@@ -5,14 +5,13 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, Marathon};
+use crate::cluster::Cluster;
 use crate::told;
 
 #[tokio::test]
 async fn it_ends_with_an_error_when_the_connection_is_lost() {
     let tasks = json!([{"id": "web.1", "startedAt": "2026-01-01T00:00:00Z"}]);
-    let marathon = Marathon::start(json!([{"id": "/web", "tasks": tasks}])).await;
-    let cluster = Cluster::start(&marathon, json!([])).await;
+    let cluster = Cluster::with_apps(json!([{"id": "/web", "tasks": tasks}])).await;
     let ended = timeout(
         Duration::from_secs(30),
         cluster.command(&["logs", "/web", "--follow"]).output(),

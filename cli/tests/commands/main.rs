@@ -25,7 +25,7 @@ use std::process::Output;
 use mesoscloud_support::manifests::documents;
 use serde_json::{Value, json};
 
-use self::cluster::objects::condition;
+use self::cluster::objects::{app_object, condition};
 use self::cluster::{Cluster, Marathon, command, run};
 
 /// Each ends a line for YAML or for a terminal.
@@ -83,12 +83,9 @@ async fn no_text_of_an_app_steers_the_terminal() {
     )
     .await;
     let condition = condition("Ready", "False", "TaskFailed", text);
-    let declared = json!([{
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web", "namespace": "estate"},
-        "spec": {"cloudRef": {"name": "cloud"}, "app": {"id": "/web"}},
-        "status": {"summary": text, "addresses": [text], "conditions": [condition]},
-    }]);
-    let cluster = Cluster::start(&marathon, declared).await;
+    let mut declared = app_object("web", json!({"id": "/web"}));
+    declared["status"] = json!({"summary": text, "addresses": [text], "conditions": [condition]});
+    let cluster = Cluster::start(&marathon, json!([declared])).await;
     for (arguments, succeeds) in [(&["status"][..], true), (&["apps"], true), (&["convert"], false)] {
         let output = cluster.ask(arguments).await;
         assert_eq!(output.status.success(), succeeds, "{output:?}");
@@ -178,12 +175,8 @@ async fn passwords_go_into_secrets_unless_somebody_says_otherwise() {
             "{both}"
         );
 
-        let apart = command(arguments)
-            .arg("--secrets")
-            .arg(&file)
-            .output()
-            .await
-            .unwrap();
+        let to_file = [arguments, &["--secrets", file.to_str().unwrap()]].concat();
+        let apart = run(&to_file).await;
         let (apps, secrets) = (printed(&apart), std::fs::read_to_string(&file).unwrap());
         assert!(
             apps.contains("name: web-env") && !apps.contains("sesame"),
@@ -191,12 +184,7 @@ async fn passwords_go_into_secrets_unless_somebody_says_otherwise() {
         );
         assert_eq!(format!("{secrets}{apps}"), both);
         // It may be the only copy.
-        let again = command(arguments)
-            .arg("--secrets")
-            .arg(&file)
-            .output()
-            .await
-            .unwrap();
+        let again = run(&to_file).await;
         assert!(told(&again).contains("already exists"), "{again:?}");
         assert_eq!(std::fs::read_to_string(&file).unwrap(), secrets);
         std::fs::remove_file(&file).unwrap();
@@ -221,14 +209,9 @@ async fn old_addresses_in_a_secret_are_named_without_their_value() {
     let apps = json!([
         {"id": "/shop/web", "env": {"DB_URL": url, "LEVEL": "info"}, "container": image}, {"id": "/shop/db", "container": image},
     ]);
-    let declared = json!([{
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web", "namespace": "estate"},
-        "spec": {
-            "cloudRef": {"name": "cloud"}, "app": {"id": "/shop/web", "env": {"LEVEL": "info"}},
-            "configFrom": [{"secretRef": {"name": "web-env"}}],
-        },
-    }]);
-    let cluster = Cluster::start(&Marathon::start(apps).await, declared).await;
+    let mut declared = app_object("web", json!({"id": "/shop/web", "env": {"LEVEL": "info"}}));
+    declared["spec"]["configFrom"] = json!([{"secretRef": {"name": "web-env"}}]);
+    let cluster = Cluster::start(&Marathon::start(apps).await, json!([declared])).await;
     let converted = printed(&cluster.ask(&["convert"]).await);
     let remark = "# - DB_URL: db.shop.marathon.mesos:5432 does not exist on Kubernetes: /shop/db is now at shop-db:5432; the value comes from \
                   a Secret or ConfigMap";
@@ -351,7 +334,7 @@ async fn what_is_unknown_in_a_pod_is_not_guessed() {
         (json!({"volumeMounts": [{"name": "x"}]}), Err("volume \"x\"")),
     ] {
         let mut container = json!({"name": "c", "image": {"id": "db:1"}});
-        cluster::api::merge(&mut container, change);
+        json_patch::merge(&mut container, &change);
         let pod = json!({"id": "/db", "containers": [container]});
         let folder = files::folder(&[("db.json", &pod.to_string())]);
         let output = run(&["convert", "--from", folder.path().to_str().unwrap()]).await;

@@ -3,7 +3,8 @@
 use mesoscloud_support::manifests::documents;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, Marathon, command};
+use crate::cluster::objects::{app_object, condition};
+use crate::cluster::{Cluster, Marathon, run_in};
 use crate::files::{CONVERT, EXPORT, check, folder};
 use crate::printed;
 
@@ -15,12 +16,10 @@ fn app(id: &str, service_port: u16, protocol: &str) -> Value {
 
 /// The MarathonApp of the app with this name. It lets Marathon choose the service port.
 fn manifest(name: &str, service: &Value, reason: &str) -> Value {
-    let condition = json!({"type": "AddressReady", "status": "True", "reason": reason, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"});
-    json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name, "namespace": "estate"},
-        "spec": {"cloudRef": {"name": "cloud"}, "service": service, "app": app(&format!("/{name}"), 0, "tcp")},
-        "status": {"conditions": [condition]},
-    })
+    let mut object = app_object(name, app(&format!("/{name}"), 0, "tcp"));
+    object["spec"]["service"] = service.clone();
+    object["status"] = json!({"conditions": [condition("AddressReady", "True", reason, "")]});
+    object
 }
 
 #[tokio::test]
@@ -91,8 +90,8 @@ async fn a_marathon_app_is_converted_from_a_file_as_from_its_cluster() {
     let list = json!({"apiVersion": "v1", "kind": "List", "items": [declared]});
     for content in [declared, list] {
         let folder = folder(&[("web.yaml", &serde_yaml_ng::to_string(&content).unwrap())]);
-        let output = command(CONVERT).current_dir(folder.path()).output().await;
-        assert_eq!(printed(&output.unwrap()), expected);
+        let output = run_in(folder.path(), CONVERT).await;
+        assert_eq!(printed(&output), expected);
     }
 }
 
@@ -161,8 +160,8 @@ async fn a_boolean_of_a_marathon_app_may_have_any_notation() {
             json!([{"controller": "FLAG", "blockOwnerDeletion": "FLAG"}]);
         let yaml = serde_yaml_ng::to_string(&declared).unwrap();
         let folder = folder(&[("web.yaml", &yaml.replace("FLAG", written))]);
-        let output = command(CONVERT).current_dir(folder.path()).output().await;
-        let objects: Vec<Value> = documents(&printed(&output.unwrap()));
+        let output = run_in(folder.path(), CONVERT).await;
+        let objects: Vec<Value> = documents(&printed(&output));
         let container = &objects[0]["spec"]["template"]["spec"]["containers"][0];
         assert_eq!(container["envFrom"], sources(json!(expected)), "{written}");
     }

@@ -1,6 +1,6 @@
 //! `convert` keeps the meaning of an app, names the change in a comment, or rejects the app.
 
-use crate::cluster::command;
+use crate::cluster::run_in;
 use crate::files::{CONVERT, folder};
 use crate::told;
 
@@ -8,11 +8,7 @@ const IMAGE: &str = "container: {docker: {image: 'web:1'}}";
 
 async fn assert_prints(file: &str, expected: &str) {
     let directory = folder(&[("app.yaml", file)]);
-    let output = command(CONVERT)
-        .current_dir(directory.path())
-        .output()
-        .await
-        .unwrap();
+    let output = run_in(directory.path(), CONVERT).await;
     let printed = told(&output) + &String::from_utf8(output.stdout).unwrap();
     assert!(printed.contains(expected), "{file}\n{expected:?} in:\n{printed}");
 }

@@ -8,6 +8,7 @@ use reqwest::{Client, StatusCode, Url};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
+use crate::cluster::objects::app_object;
 use crate::cluster::{Cluster, Marathon};
 
 /// Longest wait for a cloud on the page.
@@ -117,17 +118,15 @@ async fn state_with(cluster: &Cluster, arguments: &[&str], words: &str) -> Strin
 
 #[tokio::test]
 async fn it_says_why_it_cannot_read_the_clouds() {
-    let cluster = Cluster::start(&Marathon::start(json!([])).await, json!([])).await;
+    let cluster = Cluster::with_apps(json!([])).await;
     let arguments = ["ui", "--namespace", "forbidden"];
     state_with(&cluster, &arguments, "does not accept your credentials").await;
 }
 
 #[tokio::test]
 async fn it_gets_only_what_it_shows_of_an_app() {
-    let app = json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web", "namespace": "estate"},
-        "spec": {"cloudRef": {"name": "cloud"}, "app": {"cmd": "a long command", "id": "/web"}}, "status": {"summary": "1/1"},
-    });
+    let mut app = app_object("web", json!({"cmd": "a long command", "id": "/web"}));
+    app["status"] = json!({"summary": "1/1"});
     let cluster = Cluster::start(&Marathon::start(json!([])).await, json!([app])).await;
     let sent = state_with(&cluster, &["ui"], "1/1").await;
     assert!(sent.contains("/web") && !sent.contains("command"), "{sent}");

@@ -5,6 +5,7 @@ use std::io::Read as _;
 
 use serde_json::json;
 
+use crate::cluster::objects::app_object;
 use crate::cluster::{Cluster, Marathon};
 use crate::{printed, told};
 
@@ -12,10 +13,7 @@ use crate::{printed, told};
 async fn a_report_has_no_password_and_tells_what_is_missing() {
     let env = json!({"PHRASE": "open sesame"});
     let marathon = Marathon::start(json!([{"id": "/web", "env": env}])).await;
-    let declared = json!([{
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "web", "namespace": "estate"},
-        "spec": {"cloudRef": {"name": "cloud"}, "app": {"id": "/web", "env": env}},
-    }]);
+    let declared = json!([app_object("web", json!({"id": "/web", "env": env}))]);
     let cluster = Cluster::start(&marathon, declared).await;
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("report.tar.gz");
@@ -50,7 +48,7 @@ async fn a_report_has_no_password_and_tells_what_is_missing() {
 
 #[tokio::test]
 async fn an_interrupted_report_leaves_no_file() {
-    let cluster = Cluster::start(&Marathon::start(json!([])).await, json!([])).await;
+    let cluster = Cluster::with_apps(json!([])).await;
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("report.tar.gz");
     let mut report = cluster.command(&["report", "--output", path.to_str().unwrap()]);

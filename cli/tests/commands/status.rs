@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::cluster::objects::{APPS, CLOUDS, at, condition};
-use crate::cluster::{Cluster, Marathon, run};
+use crate::cluster::{Cluster, run};
 use crate::{printed, told};
 
 fn cloud(namespace: &str) -> Value {
@@ -87,7 +87,7 @@ fn add_fields(answer: &Value, fields: &mut BTreeSet<String>) {
 #[tokio::test]
 async fn help_names_every_field_for_programs() {
     let api = Cluster::with(vec![at(CLOUDS, cloud("estate")), at(APPS, app("estate"))]).await;
-    let cluster = Cluster::start(&Marathon::start(json!([{"id": "/web"}])).await, json!([])).await;
+    let cluster = Cluster::with_apps(json!([{"id": "/web"}])).await;
     for (name, command) in [
         ("status", api.command(&["status", "-o", "json"])),
         ("leader", api.command(&["leader", "-o", "json"])),

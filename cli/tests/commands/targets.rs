@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
+use crate::cluster::Cluster;
 use crate::cluster::objects::{CLOUDS, at, mesos_cloud};
-use crate::cluster::{Cluster, Marathon};
 use crate::files::{CONVERT, EXPORT, check, folder};
 use crate::{printed, told};
 
@@ -22,7 +22,7 @@ const QUEUE: &str = r#"{"id": "/queue", "taskKillGracePeriodSeconds": 120, "kill
 
 #[tokio::test]
 async fn an_export_is_for_the_marathon_of_its_cloud() {
-    let cluster = Cluster::start(&Marathon::start(json!([])).await, json!([])).await;
+    let cluster = Cluster::with_apps(json!([])).await;
     let spec = json!({"marathon": {"implementation": "MesosCloud"}});
     cluster.change(|objects| objects.extend([at(CLOUDS, mesos_cloud("own", spec, json!({})))]));
     let folder = folder(&[("queue.json", QUEUE)]);

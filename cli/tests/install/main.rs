@@ -21,6 +21,7 @@ use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_support::api_server::{ApiServer, api};
+use mesoscloud_support::manifests::documents;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -293,10 +294,7 @@ async fn what_is_printed_for_a_repository_is_what_is_installed() {
         &["install", "--print", "--image", "operator:1"],
     )
     .await;
-    let documents = serde_yaml_ng::Deserializer::from_str(&printed);
-    let objects: Vec<_> = documents
-        .map(|document| Value::deserialize(document).unwrap())
-        .collect();
+    let objects: Vec<Value> = documents(&printed);
     let kinds: Vec<_> = objects.iter().take(3).map(|object| &object["kind"]).collect();
     assert_eq!(
         kinds,

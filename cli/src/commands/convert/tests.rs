@@ -1,3 +1,4 @@
+use mesoscloud_support::objects::with_fields;
 use serde_json::Value;
 
 use super::*;
@@ -10,11 +11,8 @@ fn converted(app: Value) -> Result<Converted, String> {
 
 /// The pod's spec and the remarks, of an app with an image and these fields.
 fn pod(fields: Value) -> (Value, Vec<String>) {
-    let mut app = json!({"container": {"docker": {"image": "web:1", "network": "BRIDGE"}}});
-    for (field, value) in fields.as_object().unwrap() {
-        app[field] = value.clone();
-    }
-    let Converted { objects, remarks } = converted(app).unwrap();
+    let app = json!({"container": {"docker": {"image": "web:1", "network": "BRIDGE"}}});
+    let Converted { objects, remarks } = converted(with_fields(app, fields)).unwrap();
     (objects[0]["spec"]["template"]["spec"].clone(), remarks)
 }
 
@@ -246,12 +244,9 @@ fn tasks_with_their_own_volumes_become_a_stateful_set() {
 fn no_port_is_lost() {
     let bridged = |mapping: Value| json!({"container": {"docker": {"image": "web:1", "network": "BRIDGE", "portMappings": [mapping]}}});
     let on_node = |more: Value| {
-        let mut app =
+        let app =
             json!({"container": {"docker": {"image": "web:1", "network": "HOST", "portMappings": null}}});
-        app.as_object_mut()
-            .unwrap()
-            .extend(more.as_object().unwrap().clone());
-        app
+        with_fields(app, more)
     };
     let two = json!({"containerPort": 53, "servicePort": 10740, "protocol": "udp,tcp"});
     for (app, expected) in [

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesoscloud_marathon_api::id::resolve;
+use mesoscloud_marathon_api::id::{parent, resolve};
 use serde_json::{Value, json};
 
 use crate::marathon::apps::App;
@@ -154,11 +154,10 @@ pub fn settle(apps: &mut [App]) {
     };
     for app in apps {
         let id = id(app);
-        let group = id.rsplit_once('/').map_or("", |(group, _)| group);
         let dependencies = app.shown.get_mut("dependencies").and_then(Value::as_array_mut);
         for dependency in dependencies.into_iter().flatten() {
             if let Some(path) = dependency.as_str() {
-                let paths = [id.as_str(), group].map(|base| resolve(base, path));
+                let paths = [id.as_str(), parent(&id)].map(|base| resolve(base, path));
                 *dependency = json!(paths.iter().find(|path| exists(path)).unwrap_or(&paths[0]));
             }
         }

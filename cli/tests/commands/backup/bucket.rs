@@ -45,11 +45,6 @@ async fn the_clouds_setting_finds_its_archives_and_keeps_the_newest() {
         vec![("/api/v1/namespaces/estate/secrets/s3".to_owned(), secret)],
     )
     .await;
-    let become_cloud = |uid: &str| {
-        site.cluster.change(|objects| {
-            objects.get_mut(&format!("{CLOUDS}/cloud")).unwrap()["metadata"]["uid"] = json!(uid);
-        });
-    };
     assert!(told(&site.cluster.ask(&["restore", "--latest"]).await).contains("has no archives"));
     let mut states = Vec::new();
     for (uid, cmd) in [
@@ -58,7 +53,8 @@ async fn the_clouds_setting_finds_its_archives_and_keeps_the_newest() {
         ("bbbbbbbb", "third"),
         ("bbbbbbbb", "fourth"),
     ] {
-        become_cloud(uid);
+        site.cluster
+            .patch(&format!("{CLOUDS}/cloud"), json!({"metadata": {"uid": uid}}));
         states.push(site.hold("a", &[("web", cmd)]).await);
         let saved = printed(&site.cluster.ask(&["backup"]).await);
         assert!(saved.starts_with("s3://backups/mesos/estate/cloud/20"), "{saved}");

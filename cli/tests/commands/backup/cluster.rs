@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering;
 use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 
-use crate::cluster::api::{Objects, merge};
-use crate::cluster::objects::{APPS, CLOUDS, PODS, SETS, at, condition, mesos_cloud, pod};
+use crate::cluster::api::Objects;
+use crate::cluster::objects::{APPS, CLOUDS, PODS, SETS, app_object, at, condition, mesos_cloud, pod};
 use crate::cluster::{Cluster, Marathon};
 
 impl Cluster {
@@ -61,11 +61,9 @@ pub fn cloud(name: &str, spec: Value) -> Vec<(String, Value)> {
 }
 
 pub fn marathon_app(name: &str) -> (String, Value) {
-    let app = json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": name, "namespace": "estate", "uid": "1"},
-        "spec": {"cloudRef": {"name": "cloud"}, "app": {"id": format!("/{name}")}},
-    });
-    (format!("{APPS}/{name}"), app)
+    let mut app = app_object(name, json!({"id": format!("/{name}")}));
+    app["metadata"]["uid"] = json!("1");
+    at(APPS, app)
 }
 
 /// Does what operator and kubelet would: a cloud is ready unless it is paused, and has a Marathon if its StatefulSet says so. Tests add
@@ -101,7 +99,7 @@ fn operate(objects: &mut Objects) {
             "leaders": {"mesos": {"name": "cloud-master-0", "address": "10.0.0.2:5050"}, "marathon": runs.then_some(leader)},
         });
         if let Some(reported) = cloud.get("reported").cloned() {
-            merge(&mut cloud["status"], reported);
+            json_patch::merge(&mut cloud["status"], &reported);
         }
     }
 }

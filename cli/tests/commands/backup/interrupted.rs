@@ -23,8 +23,7 @@ async fn site() -> Site {
 
 /// Takes back what the last restore has done outside of ZooKeeper.
 fn reset(site: &Site) {
-    site.cluster
-        .change(|objects| drop(objects.remove(&format!("{APPS}/db"))));
+    site.cluster.remove(&format!("{APPS}/db"));
     site.cluster.writes.torn_down.lock().unwrap().clear();
     site.copies()
         .into_iter()
@@ -40,7 +39,7 @@ async fn the_same_command_finishes_it_also_in_a_cloud_that_somebody_has_paused()
     for writes in 1.. {
         let newer = site.hold("newer", &NEWER).await;
         reset(&site);
-        let Some(killed) = site.cluster.kill_after(writes, &restore, &site.file).await else {
+        let Some(killed) = site.kill_after(writes, &restore).await else {
             assert!(writes > 10, "only {writes} writes");
             break;
         };
@@ -51,7 +50,7 @@ async fn the_same_command_finishes_it_also_in_a_cloud_that_somebody_has_paused()
                 "{writes}: {killed:?}"
             );
         }
-        printed(&site.cluster.run(&restore, &site.file).await);
+        printed(&site.run(&restore).await);
         assert_eq!(site.content().await, archived, "{writes}");
         assert!(site.marathon_runs(), "{writes}");
         assert_eq!(
@@ -75,12 +74,7 @@ async fn a_restore_that_loses_nothing_is_finished_without_replace() {
     for writes in 1.. {
         site.hold("of-an-empty-marathon", &[]).await;
         reset(&site);
-        if site
-            .cluster
-            .kill_after(writes, &["restore"], &site.file)
-            .await
-            .is_none()
-        {
+        if site.kill_after(writes, &["restore"]).await.is_none() {
             assert!(writes > 10, "only {writes} writes");
             break;
         }
@@ -90,12 +84,9 @@ async fn a_restore_that_loses_nothing_is_finished_without_replace() {
             site.post("web", "restarted").await;
             expected = site.content().await;
         }
-        printed(&site.cluster.run(&["restore"], &site.file).await);
+        printed(&site.run(&["restore"]).await);
         assert_eq!(site.content().await, expected, "{writes}");
-        assert!(
-            site.marathon_runs() && site.annotations() == json!({}),
-            "{writes}"
-        );
+        assert!(site.is_in_service(), "{writes}");
     }
 }
 
@@ -105,10 +96,7 @@ async fn it_is_named_and_can_be_given_up() {
     for writes in 1.. {
         let newer = site.hold("newer", &NEWER).await;
         reset(&site);
-        site.cluster
-            .kill_after(writes, &["restore", "--replace"], &site.file)
-            .await
-            .unwrap();
+        site.kill_after(writes, &["restore", "--replace"]).await.unwrap();
         if site.annotations() == json!({}) {
             assert!(writes > 10, "only {writes} writes");
             let refused = site.cluster.ask(&["restore", "--abort"]).await;
@@ -124,10 +112,7 @@ async fn it_is_named_and_can_be_given_up() {
         assert!(told(&site.cluster.ask(&["backup", "-"]).await).contains(&unfinished));
         printed(&site.cluster.ask(&["restore", "--abort"]).await);
         assert_eq!(site.content().await, newer, "{writes}");
-        assert!(
-            site.marathon_runs() && site.annotations() == json!({}),
-            "{writes}"
-        );
+        assert!(site.is_in_service(), "{writes}");
         assert!(
             !site
                 .cluster
@@ -147,10 +132,7 @@ async fn giving_up_can_be_interrupted_too() {
         let newer = site.hold("newer", &NEWER).await;
         reset(&site);
         // Marathon has started with the archive.
-        site.cluster
-            .kill_after(15, &["restore", "--replace"], &site.file)
-            .await
-            .unwrap();
+        site.kill_after(15, &["restore", "--replace"]).await.unwrap();
         assert!(site.marathon_runs() && site.content().await != newer);
         site.cluster
             .kill_after(writes, &["restore", "--abort"], &site.copies()[0])
@@ -161,10 +143,7 @@ async fn giving_up_can_be_interrupted_too() {
             printed(&site.cluster.ask(&["restore", "--abort"]).await);
         }
         assert_eq!(site.content().await, newer, "{writes}");
-        assert!(
-            site.marathon_runs() && site.annotations() == json!({}),
-            "{writes}"
-        );
+        assert!(site.is_in_service(), "{writes}");
         if is_over {
             break;
         }
@@ -180,15 +159,9 @@ async fn giving_up_undoes_only_what_the_restore_has_done() {
     site.hold("a", &ARCHIVED[..1]).await;
     create(&site.client, "/other", "before", Acls::anyone_all()).await;
     // Marathon has started with the archive.
-    site.cluster
-        .kill_after(8, &["restore"], &site.file)
-        .await
-        .unwrap();
+    site.kill_after(8, &["restore"]).await.unwrap();
     assert!(site.marathon_runs() && site.annotations() != json!({}));
-    let of_part = site
-        .cluster
-        .run(&["restore", "--replace", "--path", "/marathon"], &site.file)
-        .await;
+    let of_part = site.run(&["restore", "--replace", "--path", "/marathon"]).await;
     assert!(told(&of_part).contains("has not finished"), "{of_part:?}");
     site.client.set_data("/other", b"since", None).await.unwrap();
     site.post("acknowledged", "first").await;

@@ -11,6 +11,7 @@ use tokio::process::{Child, Command};
 use zookeeper_client::{Acls, Client};
 
 use super::cluster::cloud;
+use super::signals::send;
 use super::{PATIENCE, content, create, remove};
 use crate::cluster::Cluster;
 use crate::{printed, told};
@@ -63,9 +64,7 @@ async fn an_interrupted_backup_leaves_nothing_for_ever() {
     let (file, before) = (cluster.file("cloud.tar.gz"), content(&client).await);
 
     let (backup, unfinished) = begin(&cluster, &file).await;
-    let interrupt = format!("kill -s INT {}", backup.id().unwrap());
-    let interrupted = Command::new("sh").args(["-c", &interrupt]).status().await;
-    assert!(interrupted.unwrap().success());
+    send("INT", &backup).await;
     let ended = backup.wait_with_output().await.unwrap();
     assert_eq!(told(&ended), "error: interrupted\n");
     assert!(!unfinished.exists() && !file.exists());

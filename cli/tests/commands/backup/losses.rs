@@ -9,8 +9,7 @@ use serde_json::{Value, json};
 use super::cluster::marathon_app;
 use super::state::Site;
 use super::{MARATHON, PATIENCE, create};
-use crate::cluster::api::merge;
-use crate::cluster::objects::{APPS, CLOUDS, SETS};
+use crate::cluster::objects::{APPS, CLOUDS, SETS, condition};
 use crate::{printed, told};
 
 const WEB: [(&str, &str); 1] = [("web", "first")];
@@ -22,19 +21,18 @@ async fn a_cloud_that_is_created_on_its_old_disks_keeps_their_newer_data() {
     site.back_up().await;
     site.post("tuesday", "first").await;
     let newer = site.content().await;
-    site.cluster
-        .change(|objects| drop(objects.remove(&format!("{CLOUDS}/cloud"))));
-    let refused = told(&site.cluster.run(&["restore"], &site.file).await);
+    site.cluster.remove(&format!("{CLOUDS}/cloud"));
+    let refused = told(&site.run(&["restore"]).await);
     assert!(
         refused.contains("may be all that you needed") && refused.contains("the app /tuesday"),
         "{refused}"
     );
     assert_eq!(site.content().await, newer);
-    assert!(site.marathon_runs() && site.annotations() == json!({}));
+    assert!(site.is_in_service());
 
     site.cluster
         .change(|objects| objects.retain(|path, _| path.ends_with("/proxy")));
-    let planned = printed(&site.cluster.run(&["restore", "--dry-run"], &site.file).await);
+    let planned = printed(&site.run(&["restore", "--dry-run"]).await);
     assert!(
         planned.contains("Namespace estate, MesosCloud cloud"),
         "{planned}"
@@ -49,22 +47,18 @@ async fn the_mark_of_an_abandoned_restore_permits_no_loss() {
     site.back_up().await;
     let annotate = |paused: Value| {
         let change = json!({"metadata": {"annotations": {"mesoscloud.io/paused": paused}}});
-        site.cluster
-            .change(|objects| merge(objects.get_mut(&format!("{CLOUDS}/cloud")).unwrap(), change));
+        site.cluster.patch(&format!("{CLOUDS}/cloud"), change);
     };
     // While Marathon stops, and when ZooKeeper is half written.
     for writes in [2, 4] {
         site.hold("a", &[("web", "second")]).await;
-        site.cluster
-            .kill_after(writes, &["restore", "--replace"], &site.file)
-            .await
-            .unwrap();
+        site.kill_after(writes, &["restore", "--replace"]).await.unwrap();
         annotate(Value::Null);
         site.post("precious", "first").await;
         let newer = site.content().await;
         for paused in [Value::Null, json!("true")] {
             annotate(paused);
-            let refused = told(&site.cluster.run(&["restore"], &site.file).await);
+            let refused = told(&site.run(&["restore"]).await);
             assert!(refused.contains("the app /precious"), "{refused}");
             assert_eq!(site.content().await, newer);
         }
@@ -79,10 +73,7 @@ async fn what_marathon_writes_until_it_stops_counts() {
     site.hold("a", &WEB).await;
     site.back_up().await;
     let set = format!("{SETS}/cloud-marathon");
-    let linger = |lingers: Value| {
-        site.cluster
-            .change(|objects| objects.get_mut(&set).unwrap()["lingers"] = lingers);
-    };
+    let linger = |lingers: Value| site.cluster.patch(&set, json!({"lingers": lingers}));
     for arguments in [&["restore"][..], &["restore", "--replace"]] {
         site.hold("a", &[]).await;
         linger(json!(true));
@@ -108,7 +99,7 @@ async fn what_marathon_writes_until_it_stops_counts() {
             printed(&site.cluster.run(arguments, &site.copies()[0]).await);
         }
         assert_eq!(site.content().await, last);
-        assert!(site.marathon_runs() && site.annotations() == json!({}));
+        assert!(site.is_in_service());
     }
 }
 
@@ -118,8 +109,7 @@ async fn the_plan_comes_first_and_names_what_goes() {
     site.hold("a", &[("web", "first"), ("db", "first"), ("same", "first")])
         .await;
     assert!(site.back_up().await.contains(": 3 apps, 3 tasks, "));
-    site.cluster
-        .change(|objects| drop(objects.remove(&format!("{APPS}/db"))));
+    site.cluster.remove(&format!("{APPS}/db"));
     for (framework, ends) in [
         ("a", "2 tasks not recorded in the archive\n"),
         (
@@ -133,12 +123,7 @@ async fn the_plan_comes_first_and_names_what_goes() {
                 &[("web", "second"), ("new", "first"), ("same", "first")],
             )
             .await;
-        let planned = printed(
-            &site
-                .cluster
-                .run(&["restore", "--replace", "--dry-run"], &site.file)
-                .await,
-        );
+        let planned = printed(&site.run(&["restore", "--replace", "--dry-run"]).await);
         let (origin, changes) = planned.split_once('\n').unwrap();
         assert!(
             origin.starts_with("The archive of the cloud estate/cloud was made at 20")
@@ -156,7 +141,7 @@ Afterwards, these apps return to the definitions in their MarathonApps: /web
 "
         );
         assert_eq!(changes, expected);
-        let refused = site.cluster.run(&["restore"], &site.file).await;
+        let refused = site.run(&["restore"]).await;
         assert!(
             told(&refused).contains("--replace") && refused.stdout == planned.as_bytes(),
             "{refused:?}"
@@ -173,14 +158,14 @@ async fn what_is_not_known_counts_as_data_and_the_originals_apps_do_not_enter_ou
     site.hold("a", &[]).await;
     site.back_up().await;
     create(&site.client, &format!("{MARATHON}/state/pods/1/pod"), "{}", open).await;
-    let refused = told(&site.cluster.run(&["restore"], &site.file).await);
+    let refused = told(&site.run(&["restore"]).await);
     assert!(refused.contains("the app /pod"), "{refused}");
     let of_original = site.cluster.file("original.tar.gz");
     printed(&site.cluster.run(&["backup"], &of_original).await);
 
     site.hold("a", &[]).await;
     site.write("of-a-later-release", b"x").await;
-    let refused = told(&site.cluster.run(&["restore"], &site.file).await);
+    let refused = told(&site.run(&["restore"]).await);
     assert!(refused.contains("of-a-later-release in ZooKeeper"), "{refused}");
     let refused = told(&site.cluster.run(&["restore", "--replace"], &of_original).await);
     assert!(refused.contains("Marathon cannot read"), "{refused}");
@@ -195,11 +180,7 @@ async fn one_app_is_restored_while_marathon_runs() {
     site.cluster
         .change(|objects| objects.retain(|path, _| !path.starts_with(APPS)));
     site.hold("a", &[("web", "second")]).await;
-    let restore = async |arguments: &[&str]| {
-        site.cluster
-            .run(&[&["restore", "--app"], arguments].concat(), &site.file)
-            .await
-    };
+    let restore = async |arguments: &[&str]| site.run(&[&["restore", "--app"], arguments].concat()).await;
     assert!(told(&restore(&["/none"]).await).contains("the archive has no app /none"));
     assert!(told(&restore(&["/web"]).await).contains("--replace"));
     assert!(printed(&restore(&["/db", "--dry-run"]).await).contains("recreates    the app /db"));
@@ -228,10 +209,7 @@ async fn one_app_is_restored_while_marathon_runs() {
 async fn a_lost_state_is_not_backed_up_and_only_its_former_framework_is_torn_down() {
     let site = Site::start(json!({}), Vec::new()).await;
     site.hold("the-only-one", &[]).await;
-    let stalled = json!({
-        "type": "Stalled", "status": "True", "reason": "StateLost", "message": "Marathon has lost its state",
-        "lastTransitionTime": "2026-01-01T00:00:00Z",
-    });
+    let stalled = condition("Stalled", "True", "StateLost", "Marathon has lost its state");
     for (status, expected) in [
         (
             json!({"frameworkId": "former"}),
@@ -244,7 +222,7 @@ async fn a_lost_state_is_not_backed_up_and_only_its_former_framework_is_torn_dow
     ] {
         site.cluster
             .change(|objects| objects.get_mut(&format!("{CLOUDS}/cloud")).unwrap()["reported"] = status);
-        let refused = told(&site.cluster.run(&["backup"], &site.file).await);
+        let refused = told(&site.run(&["backup"]).await);
         assert!(refused.contains(expected) && !site.file.exists(), "{refused}");
     }
     assert!(told(&site.cluster.ask(&["teardown", "the-only-one"]).await).contains("manages its tasks"));
@@ -277,12 +255,7 @@ async fn a_copy_gets_its_own_marathon_apps_and_the_permission_for_their_secrets(
     site.cluster
         .change(|objects| objects.retain(|path, _| !path.starts_with(rbac)));
     for _ in 0..2 {
-        let restored = printed(
-            &site
-                .cluster
-                .run(&["restore", "--cloud", "copy"], &site.file)
-                .await,
-        );
+        let restored = printed(&site.run(&["restore", "--cloud", "copy"]).await);
         assert!(restored.contains("so create them: db\n"), "{restored}");
     }
     site.cluster.change(|objects| {

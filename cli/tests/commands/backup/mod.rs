@@ -29,7 +29,6 @@ use zookeeper_client::{Acls, Client, CreateMode};
 
 use self::cluster::{cloud, marathon_app};
 use crate::cluster::Cluster;
-use crate::cluster::api::merge;
 use crate::cluster::objects::{APPS, CLOUDS, SETS};
 use crate::{printed, told};
 
@@ -145,10 +144,8 @@ async fn an_estate_gets_its_nodes_and_their_acls_back() {
     assert!(again.contains("already matches the archive"), "{again}");
 
     // One that is not let in says so.
-    cluster.change(|objects| {
-        let cloud = objects.get_mut(&format!("{CLOUDS}/cloud")).unwrap();
-        cloud["spec"]["external"]["credentialsSecret"] = Value::Null;
-    });
+    let anonymous = json!({"spec": {"external": {"credentialsSecret": null}}});
+    cluster.patch(&format!("{CLOUDS}/cloud"), anonymous);
     let refused = cluster.run(&["backup"], &cluster.file("other.tar.gz")).await;
     assert!(
         told(&refused).contains("does not allow these credentials to read /marathon/closed"),
@@ -219,14 +216,14 @@ async fn apps_are_replaced_only_on_demand_and_an_interrupted_restore_is_finished
     client.set_data(&app("web"), b"second", None).await.unwrap();
     create(&client, &app("new"), "third", Acls::anyone_all()).await;
     let changed = content(&client).await;
-    cluster.change(|objects| drop(objects.remove(&format!("{APPS}/db"))));
+    cluster.remove(&format!("{APPS}/db"));
     let refused = cluster.run(&["restore"], &file).await;
     assert!(told(&refused).contains("--replace"), "{refused:?}");
     assert_eq!(content(&client).await, changed);
 
     // No Marathon leads, so this waits, and is killed.
     let set = format!("{SETS}/cloud-marathon");
-    cluster.change(|objects| objects.get_mut(&set).unwrap()["broken"] = json!(true));
+    cluster.patch(&set, json!({"broken": true}));
     let mut first = cluster
         .command(&["restore", "--replace"])
         .arg(&file)
@@ -240,9 +237,7 @@ async fn apps_are_replaced_only_on_demand_and_an_interrupted_restore_is_finished
     let paused = cluster.get(&format!("{CLOUDS}/cloud")).unwrap();
     assert_eq!(paused["metadata"]["annotations"]["mesoscloud.io/paused"], "true");
 
-    cluster.change(|objects| {
-        objects.get_mut(&set).unwrap()["broken"] = Value::Null;
-    });
+    cluster.patch(&set, json!({"broken": null}));
     printed(&cluster.run(&["restore"], &file).await);
     let cloud = cluster.get(&format!("{CLOUDS}/cloud")).unwrap();
     assert_eq!(cloud["metadata"]["annotations"], json!({}));
@@ -305,7 +300,7 @@ async fn a_cloud_is_created_under_another_name() {
     let refused = cluster.run(&["restore"], &file).await;
     assert!(told(&refused).contains("--cloud blue"), "{refused:?}");
     let other = json!({"spec": {"marathon": {"zkPath": "/marathon"}}});
-    cluster.change(|objects| merge(objects.get_mut(&format!("{CLOUDS}/blue")).unwrap(), other));
+    cluster.patch(&format!("{CLOUDS}/blue"), other);
     let refused = cluster.run(&["restore", "--cloud", "blue"], &file).await;
     assert!(told(&refused).contains("reads /marathon"), "{refused:?}");
 }

@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::cluster::objects::PODS;
 use crate::told;
 
-async fn send(signal: &str, program: &Child) {
+pub async fn send(signal: &str, program: &Child) {
     let kill = format!("kill -s {signal} {}", program.id().unwrap());
     let status = Command::new("sh").args(["-c", &kill]).status().await;
     assert!(status.unwrap().success());

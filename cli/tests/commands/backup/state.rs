@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::process::Output;
 
 use mesoscloud_marathon_api::stored::record::encode;
 use mesoscloud_support::zookeeper::ZooKeeper;
@@ -70,8 +71,17 @@ impl Site {
         content(&self.client).await
     }
 
+    /// Runs a command with the archive as its last argument.
+    pub async fn run(&self, arguments: &[&str]) -> Output {
+        self.cluster.run(arguments, &self.file).await
+    }
+
+    pub async fn kill_after(&self, writes: usize, arguments: &[&str]) -> Option<Output> {
+        self.cluster.kill_after(writes, arguments, &self.file).await
+    }
+
     pub async fn back_up(&self) -> String {
-        printed(&self.cluster.run(&["backup"], &self.file).await)
+        printed(&self.run(&["backup"]).await)
     }
 
     /// The copies that restores have made, the oldest first.
@@ -98,6 +108,11 @@ impl Site {
                 .cloned()
                 .unwrap_or_default(),
         )
+    }
+
+    /// Whether Marathon runs, and the cloud is neither paused nor marked by a restore.
+    pub fn is_in_service(&self) -> bool {
+        self.marathon_runs() && self.annotations() == json!({})
     }
 
     pub fn marathon_runs(&self) -> bool {

@@ -40,7 +40,7 @@ fn handle(objects: &mut Objects, method: &Method, uri: &Uri, mut sent: Value) ->
         _ if path.contains("/namespaces/forbidden/") => failure(401, "Unauthorized", "Unauthorized"),
         (&Method::DELETE, Some(_)) => objects.remove(path).unwrap(),
         (&Method::PATCH, Some(object)) => {
-            merge(object, sent);
+            json_patch::merge(object, &sent);
             object.clone()
         }
         (_, Some(object)) => object.clone(),
@@ -85,18 +85,4 @@ fn is_selected(object: &Value, query: &BTreeMap<String, String>) -> bool {
         Some((label @ "app.kubernetes.io/component", value)) => object["metadata"]["labels"][label] == value,
         _ => true,
     })
-}
-
-pub fn merge(into: &mut Value, change: Value) {
-    let Value::Object(change) = change else {
-        *into = change;
-        return;
-    };
-    for (field, value) in change {
-        if value.is_null() {
-            into.as_object_mut().map(|fields| fields.remove(&field));
-        } else {
-            merge(&mut into[&field], value);
-        }
-    }
 }

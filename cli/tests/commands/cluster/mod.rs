@@ -7,7 +7,7 @@ mod streams;
 mod writes;
 
 use std::net::Ipv4Addr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::sync::{Arc, Mutex};
 
@@ -54,6 +54,11 @@ impl Cluster {
         let mut objects = sample();
         objects.extend(apps.as_array().unwrap().iter().map(|app| at(APPS, app.clone())));
         Self::new(objects, marathon.clone(), None, |_| ()).await
+    }
+
+    /// The same, with these apps in Marathon and no MarathonApps.
+    pub async fn with_apps(apps: Value) -> Self {
+        Self::start(&Marathon::start(apps).await, json!([])).await
     }
 
     /// Starts a cluster that has only these objects.
@@ -113,6 +118,14 @@ impl Cluster {
         self.state.change(change);
     }
 
+    pub fn patch(&self, path: &str, fields: Value) {
+        self.change(|objects| json_patch::merge(objects.get_mut(path).unwrap(), &fields));
+    }
+
+    pub fn remove(&self, path: &str) {
+        self.change(|objects| drop(objects.remove(path)));
+    }
+
     /// The method, URL and body of every request that was not a GET.
     pub fn changes(&self) -> Vec<String> {
         self.state.changes.lock().unwrap().clone()
@@ -167,4 +180,9 @@ pub fn command(arguments: &[&str]) -> Command {
 /// Runs `kubectl mesos` without a cluster.
 pub async fn run(arguments: &[&str]) -> Output {
     command(arguments).output().await.unwrap()
+}
+
+/// The same, in this working directory.
+pub async fn run_in(directory: &Path, arguments: &[&str]) -> Output {
+    command(arguments).current_dir(directory).output().await.unwrap()
 }

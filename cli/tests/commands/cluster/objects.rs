@@ -1,5 +1,6 @@
 //! Objects for the fake cluster, each with its path.
 
+use mesoscloud_support::objects::declared_app;
 use serde_json::{Value, json};
 
 use super::api::failure;
@@ -27,6 +28,13 @@ pub fn mesos_cloud(name: &str, spec: Value, status: Value) -> Value {
         "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": {"name": name, "namespace": "estate"},
         "spec": spec, "status": status,
     })
+}
+
+/// A MarathonApp of the cloud `cloud`.
+pub fn app_object(name: &str, app: Value) -> Value {
+    let mut object = declared_app(name, "cloud", app);
+    object["metadata"]["namespace"] = json!("estate");
+    object
 }
 
 pub fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
