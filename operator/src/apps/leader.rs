@@ -61,6 +61,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::state::fixtures::reported_cloud;
 
     #[tokio::test]
     async fn only_a_running_member_of_the_cloud_can_lead() {
@@ -76,13 +77,11 @@ mod tests {
             ("blue-marathon-0.theirs.svc.cluster.local", &running, None),
             ("10.0.0.7", &running, None),
         ] {
-            let cloud = json!({
-                "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": {"name": "blue"}, "spec": {},
-                "status": {"leaders": {"marathon": {"name": leader, "address": ip}}},
-            });
+            let leaders = json!({"marathon": {"name": leader, "address": ip}});
+            let cloud = reported_cloud(json!({}), json!({"leaders": leaders}));
             let pod = Json(json!({"metadata": {}, "status": pod}));
             let client = Client::new(Router::new().fallback(async move || pod), "estate");
-            let leading = leading_member(&client, &serde_json::from_value(cloud).unwrap()).await;
+            let leading = leading_member(&client, &cloud).await;
             let leading = leading.unwrap().map(|address| address.to_string());
             assert_eq!(leading.as_deref(), expected, "{leader}");
         }

@@ -189,6 +189,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::state::fixtures;
 
     #[tokio::test]
     async fn apps_are_only_deleted_while_their_cloud_and_namespace_stay() {
@@ -235,11 +236,7 @@ mod tests {
                 map
             });
             let client = Client::new(api_server, "estate");
-            let object = json!({
-                "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": cloud("1"), "spec": {},
-            });
-            let object = serde_json::from_value(object).unwrap();
-            let may = may_delete(&client, &object).await;
+            let may = may_delete(&client, &fixtures::cloud(json!({}))).await;
             assert_eq!(may.ok(), expected, "{found:?} {map:?}");
         }
     }

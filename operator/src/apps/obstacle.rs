@@ -54,21 +54,17 @@ pub fn wrong_architecture(cloud: &MesosCloud) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{from_value, json};
+    use mesoscloud_support::objects::{declared_app, typed};
+    use serde_json::json;
 
     use super::*;
-    use crate::state::fixtures::{assert_says, cloud};
+    use crate::state::fixtures::{assert_says, condition, reported_cloud};
 
     #[test]
     fn another_architecture_is_an_obstacle_only_if_it_affects_the_app() {
-        let app =
-            from_value(json!({"metadata": {}, "spec": {"cloudRef": {"name": "c"}, "app": {"cmd": "x"}}}))
-                .unwrap();
-        let mut cloud = cloud(json!({}));
-        let stalled = json!({
-            "type": STALLED, "status": "True", "reason": WRONG_ARCHITECTURE, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z",
-        });
-        cloud.status = Some(from_value(json!({"conditions": [stalled]})).unwrap());
+        let app = typed(declared_app("a", "blue", json!({"cmd": "x"})));
+        let stalled = condition(STALLED, "True", WRONG_ARCHITECTURE, "");
+        let mut cloud = reported_cloud(json!({}), json!({"conditions": [stalled]}));
         for (slaves, failed_at, expected) in [
             (0, "2025", Some("no slave")),
             (1, "2025", None),

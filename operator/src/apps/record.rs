@@ -220,13 +220,10 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
+    use crate::state::fixtures;
 
     fn cloud() -> MesosCloud {
-        let cloud = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "spec": {},
-            "metadata": {"name": "blue", "namespace": "estate", "uid": "u"},
-        });
-        serde_json::from_value(cloud).unwrap()
+        fixtures::cloud(json!({}))
     }
 
     fn map(name: &str, record: &str) -> Value {

@@ -5,8 +5,8 @@ use axum::{Json, Router};
 use mesoscloud_common::http;
 use mesoscloud_common::login::Access;
 use mesoscloud_common::marathon::{Error, Marathon};
+use mesoscloud_support::serve_router;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
 
 use super::running::running_apps;
 
@@ -29,9 +29,7 @@ async fn play(recorded: &str) -> Marathon {
 }
 
 pub async fn serve(router: Router) -> Marathon {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    tokio::spawn(async move { axum::serve(listener, router).await });
+    let address = serve_router(router).await;
     Marathon::new(Access::new(address, http::client_builder().build().unwrap()))
 }
 

@@ -60,20 +60,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::state::fixtures::reported_cloud;
 
     fn cloud(external: Value, members: &[&str]) -> MesosCloud {
         let endpoint = |address: &&str| json!({"name": "zk", "component": "zookeeper", "address": address, "port": 2181});
         let endpoints: Vec<_> = members.iter().map(endpoint).collect();
-        let spec = if external.is_null() {
-            json!({})
-        } else {
-            json!({"external": external})
-        };
-        let cloud = json!({
-            "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": {"name": "blue"}, "spec": spec,
-            "status": {"endpoints": endpoints},
-        });
-        serde_json::from_value(cloud).unwrap()
+        reported_cloud(json!({"external": external}), json!({"endpoints": endpoints}))
     }
 
     #[test]

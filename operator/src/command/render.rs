@@ -182,29 +182,39 @@ fn readable(desired: Desired) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use serde::Deserialize as _;
+    use mesoscloud_support::manifests::documents;
     use serde_json::json;
 
     use super::*;
 
-    fn options(file: PathBuf) -> Render {
+    fn options(file: PathBuf, all: bool) -> Render {
         Render {
             file,
-            all: false,
+            all,
             operator_image: DEFAULT_IMAGE.to_owned(),
             cluster_domain: DEFAULT_CLUSTER_DOMAIN.to_owned(),
             operator_namespace: "mesoscloud-system".to_owned(),
         }
     }
 
+    /// The objects of the sample cloud.
+    fn sample() -> Vec<Value> {
+        let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/../manifests/cluster.yaml");
+        documents(&render(&options(sample.into(), false)).unwrap())
+    }
+
+    /// Renders a cloud whose spec is this YAML.
+    fn rendered(spec: &str, all: bool) -> Result<String, String> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let start = "apiVersion: mesoscloud.io/v1alpha1\nkind: MesosCloud\nmetadata: {name: blue}\nspec:";
+        std::fs::write(file.path(), format!("{start} {spec}")).unwrap();
+        render(&options(file.path().into(), all))
+    }
+
     #[test]
     fn the_sample_has_pods_for_linux_and_its_proxies_leave_a_dead_node_soon() {
-        let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/../manifests/cluster.yaml");
-        let yaml = render(&options(sample.into())).unwrap();
-        let objects = serde_yaml_ng::Deserializer::from_str(&yaml);
-        let objects = objects.map(|object| Value::deserialize(object).unwrap());
         let mut kinds = Vec::new();
-        for workload in objects.filter(|object| object["spec"]["template"].is_object()) {
+        for workload in sample().iter().filter(|it| it["spec"]["template"].is_object()) {
             kinds.push(workload["kind"].as_str().unwrap().to_owned());
             let pod = &workload["spec"]["template"]["spec"];
             assert_eq!(pod["nodeSelector"], json!({"kubernetes.io/os": "linux"}));
@@ -229,16 +239,8 @@ mod tests {
             ("", true),
             (", external: {zookeeper: ['zk.example:2181']}", false),
         ] {
-            let file = tempfile::NamedTempFile::new().unwrap();
-            let start = "apiVersion: mesoscloud.io/v1alpha1\nkind: MesosCloud\nmetadata: {name: blue}\nspec:";
-            std::fs::write(file.path(), format!("{start} {{proxies: {{apps: {{}}}}{more}}}")).unwrap();
-            let [usual, all] = [false, true].map(|all| {
-                render(&Render {
-                    all,
-                    ..options(file.path().into())
-                })
-                .unwrap()
-            });
+            let spec = format!("{{proxies: {{apps: {{}}}}{more}}}");
+            let [usual, all] = [false, true].map(|all| rendered(&spec, all).unwrap());
             for added in ["\nkind: ", "\n  haproxy.cfg:"] {
                 assert_eq!(
                     all.matches(added).count(),
@@ -253,11 +255,8 @@ mod tests {
     /// Mesos and Marathon answer HTTP requests one after another, and some take seconds.
     #[test]
     fn no_program_is_killed_because_it_is_busy() {
-        let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/../manifests/cluster.yaml");
-        let yaml = render(&options(sample.into())).unwrap();
-        let objects = serde_yaml_ng::Deserializer::from_str(&yaml);
         let mut judged = Vec::new();
-        for object in objects.map(|object| Value::deserialize(object).unwrap()) {
+        for object in sample() {
             let containers = object["spec"]["template"]["spec"]["containers"].as_array();
             for container in containers.into_iter().flatten() {
                 let name = container["name"].as_str().unwrap();
@@ -276,12 +275,7 @@ mod tests {
 
     #[test]
     fn a_block_without_a_value_has_its_defaults() {
-        let rendered = |spec: &str| {
-            let file = tempfile::NamedTempFile::new().unwrap();
-            let start = "apiVersion: mesoscloud.io/v1alpha1\nkind: MesosCloud\nmetadata: {name: blue}\nspec:";
-            std::fs::write(file.path(), format!("{start}{spec}")).unwrap();
-            render(&options(file.path().into())).unwrap()
-        };
+        let rendered = |spec: &str| rendered(spec, false).unwrap();
         let expected = rendered(" {}");
         assert_eq!(rendered("\n  masters:\n  marathon:\n    env:\n"), expected);
         assert_eq!(rendered(""), expected);
@@ -309,12 +303,7 @@ mod tests {
                 "sepc is not a Kubernetes field",
             ),
         ] {
-            let file = tempfile::NamedTempFile::new().unwrap();
-            let cloud = format!(
-                "{{apiVersion: mesoscloud.io/v1alpha1, kind: MesosCloud, metadata: {{name: blue}}, spec: {{{spec}}}}}"
-            );
-            std::fs::write(file.path(), cloud).unwrap();
-            let error = render(&options(file.path().into())).unwrap_err();
+            let error = rendered(&format!("{{{spec}}}"), false).unwrap_err();
             assert_eq!(error.matches(expected).count(), 1, "{spec}: {error}");
         }
     }

@@ -105,19 +105,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::state::fixtures::{condition, live};
 
     /// The names of clouds; a star follows those whose status says that they have their turn, and a cross those that are being deleted.
     fn clouds(names: &str) -> Vec<Arc<WrittenCloud>> {
         let cloud = |name: &str| {
-            let updating = json!({"type": "UpdateAvailable", "status": "True", "reason": "Updating", "message": "",
-                "lastTransitionTime": "2026-01-01T00:00:00Z"});
+            let updating = condition("UpdateAvailable", "True", "Updating", "");
             let conditions = Vec::from_iter(name.contains('*').then_some(updating));
             let deleted = name.contains('+').then_some("2026-01-01T00:00:00Z");
-            let cloud = json!({
+            live(json!({
                 "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "spec": {}, "status": {"conditions": conditions},
                 "metadata": {"name": name[..1], "namespace": "estate", "deletionTimestamp": deleted},
-            });
-            Arc::new(serde_json::from_value(cloud).unwrap())
+            }))
         };
         names.split(' ').map(cloud).collect()
     }

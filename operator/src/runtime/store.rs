@@ -265,6 +265,7 @@ mod tests {
     use k8s_openapi::api::rbac::v1::Role;
     use kube::runtime::watcher::Event;
     use mesoscloud_common::cloud::names::INSTANCE_LABEL;
+    use mesoscloud_support::objects::typed;
     use serde_json::json;
 
     use super::*;
@@ -292,7 +293,7 @@ mod tests {
         let early = "2026-01-01T00:00:00Z";
         let large = role("large", "2026-01-02T00:00:00Z", 2 * LIGHT);
         for role in [&large, &role("small", early, 1)] {
-            writer.process(Event::Apply(serde_json::from_value(role.clone()).unwrap()));
+            writer.process(Event::Apply(typed(role.clone())));
         }
         assert_eq!(roles(&store), None);
         let list = json!({"kind": "RoleList", "apiVersion": "v1", "metadata": {}, "items": [large]});
@@ -304,9 +305,7 @@ mod tests {
         assert_eq!(roles(&store).unwrap(), ["large", "small"]);
 
         // Another has no room, though it is the first by name.
-        writer.process(Event::Apply(
-            serde_json::from_value(role("another", early, 2 * LIGHT)).unwrap(),
-        ));
+        writer.process(Event::Apply(typed(role("another", early, 2 * LIGHT))));
         let missing = store.complete(&client, &blue()).await.unwrap();
         assert_eq!(missing.as_deref(), Some("Role another"));
         assert_eq!(roles(&store), None);

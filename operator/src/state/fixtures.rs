@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::objects::typed;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -12,7 +13,7 @@ use super::world::World;
 
 /// A live object.
 pub fn live<K: DeserializeOwned>(json: Value) -> Arc<K> {
-    Arc::new(serde_json::from_value(json).unwrap())
+    Arc::new(typed(json))
 }
 
 /// A disk of ZooKeeper that was enlarged to this size, while its volume has this capacity.
@@ -27,15 +28,27 @@ pub fn enlarged_disk(size: &str, capacity: &str, condition: &Value) -> Arc<Persi
 /// The cloud `blue` in the namespace `estate`.
 pub fn cloud(spec: Value) -> MesosCloud {
     let metadata = json!({"name": "blue", "namespace": "estate", "uid": "1", "generation": 1});
-    let cloud = json!({
+    typed(json!({
         "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud", "metadata": metadata, "spec": spec,
-    });
-    serde_json::from_value(cloud).unwrap()
+    }))
 }
 
 /// The same, validated.
 pub fn valid_cloud(spec: Value) -> ValidatedCloud {
     validate(&cloud(spec), "cluster.local", &World::default())
+}
+
+/// The same cloud with a status.
+pub fn reported_cloud(spec: Value, status: Value) -> MesosCloud {
+    MesosCloud {
+        status: typed(status),
+        ..cloud(spec)
+    }
+}
+
+/// A condition in the status of a cloud.
+pub fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
+    json!({"type": type_, "status": status, "reason": reason, "message": message, "lastTransitionTime": "1970-01-01T00:00:00Z"})
 }
 
 /// Asserts that a message contains these words, or that there is none if there are no words.

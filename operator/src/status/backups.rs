@@ -136,7 +136,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::state::fixtures::{cloud, live};
+    use crate::state::fixtures::{live, reported_cloud};
     use crate::state::world::Objects;
 
     fn at(minute: u32) -> String {
@@ -188,9 +188,8 @@ mod tests {
                 "evicted",
             ),
         ] {
-            let mut cloud = cloud(json!({"backup": {"claim": "archives"}}));
             let before = json!({"backup": {"lastSuccess": {"time": at(0), "message": "yesterday"}}});
-            cloud.status = serde_json::from_value(before).unwrap();
+            let mut cloud = reported_cloud(json!({"backup": {"claim": "archives"}}), before);
             let mut world = World {
                 now: at(now).parse().unwrap(),
                 ..World::default()

@@ -107,7 +107,7 @@ pub fn revision(cloud: &MesosCloud, built: &Resources, updates: Updates<'_>) -> 
 
 #[cfg(test)]
 mod tests {
-    use serde::de::DeserializeOwned;
+    use mesoscloud_support::objects::typed;
     use serde_json::json;
 
     use super::*;
@@ -116,19 +116,18 @@ mod tests {
     /// Flux reverts changes of field managers whose name begins with `kubectl`, which would revert the approval.
     #[test]
     fn an_update_is_approved_by_a_field_manager_of_its_own() {
-        fn workload<K: DeserializeOwned>(component: &str) -> K {
-            let workload = json!({"metadata": {
+        let workload = |component: &str| {
+            json!({"metadata": {
                 "labels": {"app.kubernetes.io/component": component},
                 "annotations": {
                     "mesoscloud.io/template-hash": "1", "mesoscloud.io/sidecar-image": "operator:1",
                     "mesoscloud.io/offered-template-hash": "2", "mesoscloud.io/offered-sidecar-image": "operator:2",
                 },
-            }});
-            serde_json::from_value(workload).unwrap()
-        }
+            }})
+        };
         let mut built = Resources::default();
-        built.add::<StatefulSet>(&workload("master"));
-        built.add::<DaemonSet>(&workload("slave"));
+        built.add::<StatefulSet>(&typed(workload("master")));
+        built.add::<DaemonSet>(&typed(workload("slave")));
         let cloud = cloud(json!({}));
         let updates = Updates::new(&cloud, "operator:2", None);
         let waiting = revision(&cloud, &built, updates).update_available(false);

@@ -1,30 +1,27 @@
 use k8s_openapi::jiff::Timestamp;
+use mesoscloud_support::objects::{typed, with_fields};
 use mesoscloud_support::serving::histories;
 use serde_json::{Value, json};
 
 use super::*;
 
 fn app() -> MarathonApp {
-    serde_json::from_value(json!({
+    typed(json!({
         "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "metadata": {"name": "shop", "uid": "1f", "generation": 3},
         "spec": {"cloudRef": {"name": "blue"}, "app": {"id": "/shop", "instances": 2, "networks": [{"mode": "host"}]}},
     }))
-    .unwrap()
 }
 
 /// The app in Marathon with this number of running tasks, out of two.
 fn running(tasks: i32, more: Value) -> RunningApp {
-    let mut shown = json!({
+    let shown = json!({
         "id": "/shop", "version": "2016-05-01T10:00:00.000Z", "instances": 2, "tasksRunning": tasks,
         "tasks": [
             {"id": "shop.1", "host": "node", "ports": [31002, 31003], "state": "TASK_RUNNING"},
             {"id": "shop.2", "host": "node", "ports": [31001], "state": "TASK_RUNNING"},
         ],
     });
-    for (field, value) in more.as_object().unwrap() {
-        shown[field] = value.clone();
-    }
-    shown.into()
+    with_fields(shown, more).into()
 }
 
 /// The status after a pass.

@@ -61,6 +61,15 @@ fn tolerations_in_the_settings_win() {
     assert_eq!(tolerations(vec![own()], &[]), [own()]);
 }
 
+/// Asserts what a field of a container is after the user's overrides are merged into it.
+fn assert_merged(field: &str, own: Value, users: Value, expected: Value) {
+    let [mut own, users, expected]: [PodTemplateSpec; 3] = [own, users, expected]
+        .map(|value| object(json!({"spec": {"containers": [{"name": "master", field: value}]}})));
+    drop_replaced_handlers(&mut own, &users);
+    own.merge_from(users);
+    assert_eq!(own, expected);
+}
+
 #[test]
 fn a_users_probe_replaces_the_operators() {
     // What the user sets, and the liveness probe then.
@@ -74,24 +83,13 @@ fn a_users_probe_replaces_the_operators() {
             json!({"tcpSocket": {"port": 1}}),
         ),
     ] {
-        let template = |probe: Value| -> PodTemplateSpec {
-            let container = json!({"name": "marathon", "livenessProbe": probe});
-            serde_json::from_value(json!({"spec": {"containers": [container]}})).unwrap()
-        };
-        let mut own = template(json!({"exec": {"command": ["x"]}}));
-        let overrides = template(users);
-        drop_replaced_handlers(&mut own, &overrides);
-        own.merge_from(overrides);
-        assert_eq!(own, template(expected));
+        let own = json!({"exec": {"command": ["x"]}});
+        assert_merged("livenessProbe", own, users, expected);
     }
 }
 
 #[test]
 fn what_a_user_does_before_the_end_replaces_what_the_operator_does() {
-    let template = |lifecycle: Value| -> PodTemplateSpec {
-        let container = json!({"name": "master", "lifecycle": lifecycle});
-        serde_json::from_value(json!({"spec": {"containers": [container]}})).unwrap()
-    };
     let users = json!({"exec": {"command": ["x"]}});
     for (overrides, expected) in [
         (json!({"preStop": users}), json!({"preStop": users})),
@@ -100,10 +98,7 @@ fn what_a_user_does_before_the_end_replaces_what_the_operator_does() {
             json!({"postStart": users, "preStop": {"sleep": {"seconds": 1}}}),
         ),
     ] {
-        let mut own = template(json!({"preStop": {"sleep": {"seconds": 1}}}));
-        let overrides = template(overrides);
-        drop_replaced_handlers(&mut own, &overrides);
-        own.merge_from(overrides);
-        assert_eq!(own, template(expected));
+        let own = json!({"preStop": {"sleep": {"seconds": 1}}});
+        assert_merged("lifecycle", own, overrides, expected);
     }
 }

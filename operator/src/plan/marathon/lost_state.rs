@@ -111,7 +111,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::state::fixtures::cloud;
+    use crate::state::fixtures::{condition, reported_cloud};
 
     #[test]
     fn another_framework_is_only_accepted_when_the_former_is_known_to_have_no_tasks() {
@@ -131,16 +131,13 @@ mod tests {
             (Some("a"), Some(Some("b")), unknown, 60, false, (None, false)),
             (Some("a"), None, unknown, 60, true, (None, true)),
         ] {
-            let mut cloud = cloud(json!({}));
             let since = "2026-01-01T00:00:00Z";
-            let stalled = json!({
-                "type": "Stalled", "status": "True", "reason": "StateLost", "message": "restore teardown", "lastTransitionTime": since,
-            });
+            let stalled = condition("Stalled", "True", "StateLost", "restore teardown");
             let status = json!({
                 "frameworkId": former, "conditions": Vec::from_iter(was_lost.then_some(stalled)),
                 "leaders": {"mesos": {"name": "m", "address": "", "since": since}},
             });
-            cloud.status = serde_json::from_value(status).unwrap();
+            let cloud = reported_cloud(json!({}), status);
             let mut world = World {
                 now: since.parse::<Timestamp>().unwrap() + SignedDuration::from_secs(led),
                 ..World::default()

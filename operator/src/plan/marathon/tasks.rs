@@ -161,16 +161,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::state::fixtures::{cloud, live};
+    use crate::state::fixtures::{condition, live, reported_cloud};
 
     #[test]
     fn the_previous_answer_stays_until_the_waiting_apps_are_known() {
-        let stalled = json!({
-            "type": STALLED, "status": "True", "reason": reason::TASKS_CANNOT_RUN, "message": "no user",
-            "lastTransitionTime": Timestamp::UNIX_EPOCH,
-        });
-        let mut cloud = cloud(json!({}));
-        cloud.status = serde_json::from_value(json!({"conditions": [stalled]})).unwrap();
+        let stalled = condition(STALLED, "True", reason::TASKS_CANNOT_RUN, "no user");
+        let cloud = reported_cloud(json!({}), json!({"conditions": [stalled]}));
         let leader = Leader {
             name: "blue-marathon-0".to_owned(),
             ..Leader::default()

@@ -128,6 +128,8 @@ fn own(claim: &PersistentVolumeClaim, owner: Option<&OwnerReference>) -> Action 
 
 #[cfg(test)]
 mod tests {
+    use mesoscloud_support::objects::typed;
+
     use super::*;
     use crate::state::fixtures::valid_cloud;
 
@@ -136,17 +138,15 @@ mod tests {
         let owner = |(_, uid)| json!({"apiVersion": "v1", "kind": "MesosCloud", "name": "blue", "uid": uid});
         let owners = [("now", "1"), ("former", "0")].into_iter();
         let owners = owners.filter(|(word, _)| words.contains(word));
-        let mut claim: PersistentVolumeClaim = serde_json::from_value(json!({
+        let mut claim: PersistentVolumeClaim = typed(json!({
             "metadata": {"name": "disk", "ownerReferences": owners.map(owner).collect::<Vec<_>>()},
-        }))
-        .unwrap();
+        }));
         if words.contains("marked") {
             let mark = (LEFT_OVER_ANNOTATION.to_owned(), "true".to_owned());
             claim.annotations_mut().extend([mark]);
         }
         if words.contains("deleted") {
-            claim.metadata.deletion_timestamp =
-                serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
+            claim.metadata.deletion_timestamp = typed(json!("2026-01-01T00:00:00Z"));
         }
         claim
     }

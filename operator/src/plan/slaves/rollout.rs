@@ -197,12 +197,10 @@ fn next_step(
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use serde_json::json;
 
     use super::*;
-    use crate::state::fixtures::{cloud, valid_cloud};
+    use crate::state::fixtures::{condition, live, reported_cloud, valid_cloud};
 
     /// A letter per slave: `s` stays, `n` is new, `c` changes, `g` is removed; capital letters serve nowhere, `h` changes and serves on some
     /// of its nodes, and `r` is being replaced.
@@ -274,22 +272,16 @@ mod tests {
             ("False", reason::IMAGE_PULL_FAILED, "no such image", true),
             ("False", reason::IMAGE_PULL_FAILED, &announced, false),
         ] {
-            let condition = json!({
-                "type": "SlavesReady", "status": status, "reason": reason, "message": message,
-                "lastTransitionTime": "1970-01-01T00:00:00Z",
-            });
-            let reported = json!({"conditions": [condition]});
+            let reported = json!({"conditions": [condition("SlavesReady", status, reason, message)]});
             let spec = json!({"slaves": {"perNode": 1}});
-            let (mut cloud, valid) = (cloud(spec.clone()), valid_cloud(spec));
-            cloud.status = serde_json::from_value(reported).unwrap();
-            let set = |name: &str| -> DaemonSet {
-                let set = json!({"metadata": {"name": name, "ownerReferences": [valid.owner]}});
-                serde_json::from_value(set).unwrap()
+            let (cloud, valid) = (reported_cloud(spec.clone(), reported), valid_cloud(spec));
+            let set = |name: &str| {
+                live::<DaemonSet>(json!({"metadata": {"name": name, "ownerReferences": [valid.owner]}}))
             };
             let mut world = World::default();
-            world.objects.daemon_sets = ["blue-slave-0", "blue-slave-1"].map(set).map(Arc::new).into();
+            world.objects.daemon_sets = ["blue-slave-0", "blue-slave-1"].map(set).into();
             let mut built = Resources::default();
-            built.add(&set("blue-slave-0"));
+            built.add::<DaemonSet>(&set("blue-slave-0"));
             let (held, _) = hold_back(&world, &cloud, &valid, &built, None);
             assert_eq!(
                 held == ["blue-slave-1".to_owned()].into(),

@@ -55,30 +55,23 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::state::fixtures::cloud;
+    use crate::state::fixtures::{condition, live, reported_cloud};
 
     #[test]
     fn only_a_ready_cloud_asks_for_its_turn_and_one_that_has_it_keeps_it() {
         let status = |ready: &str, reason: &str| {
-            let condition = |type_: &str, status: &str, reason: &str| {
-                json!({"type": type_, "status": status, "reason": reason, "message": "",
-                    "lastTransitionTime": "2026-01-01T00:00:00Z"})
-            };
             let conditions = [
-                condition("Ready", ready, "x"),
-                condition(UPDATE_AVAILABLE, "True", reason),
+                condition("Ready", ready, "x", ""),
+                condition(UPDATE_AVAILABLE, "True", reason, ""),
             ];
-            serde_json::from_value(json!({"observedGeneration": 1, "conditions": conditions})).unwrap()
+            json!({"observedGeneration": 1, "conditions": conditions})
         };
         let mut world = World::default();
         let set = json!({
             "metadata": {"annotations": {"mesoscloud.io/offered-template-hash": "2", "mesoscloud.io/offered-sidecar-image": "2"}},
             "spec": {"selector": {}, "template": {}},
         });
-        world
-            .objects
-            .stateful_sets
-            .push(crate::state::fixtures::live(set));
+        world.objects.stateful_sets.push(live(set));
         let (closed, asks, own) = (
             json!([{"from": "10:00", "hours": 1}]),
             Err(Question::TurnToUpdate),
@@ -98,8 +91,8 @@ mod tests {
             ("OnDemand", json!([]), "True", reason::UPDATING, Ok(None)),
         ];
         for (policy, windows, ready, reason, expected) in table {
-            let mut cloud = cloud(json!({"updates": {"policy": policy, "windows": windows}}));
-            cloud.status = Some(status(ready, reason));
+            let spec = json!({"updates": {"policy": policy, "windows": windows}});
+            let cloud = reported_cloud(spec, status(ready, reason));
             assert_eq!(of(&cloud, &world, false), expected, "{policy} {ready} {reason}");
         }
     }

@@ -1,23 +1,21 @@
 use std::collections::BTreeSet;
 
+use mesoscloud_support::objects::with_fields;
 use serde_json::json;
 
 use super::*;
+use crate::state::fixtures::live;
 
 const OURS: &str = "2016-05-01T10:00:00.000Z";
 const LATER: &str = "2016-05-01T10:00:00.001Z";
 
 /// A MarathonApp of generation 2, created in this second.
 fn app(name: &str, created: u32, spec: Value) -> Arc<MarathonApp> {
-    let mut all = json!({"cloudRef": {"name": "blue"}, "app": {"id": "shop", "cmd": "x"}});
-    for (field, value) in spec.as_object().unwrap() {
-        all[field] = value.clone();
-    }
-    let app = json!({
-        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "spec": all,
+    let usual = json!({"cloudRef": {"name": "blue"}, "app": {"id": "shop", "cmd": "x"}});
+    live(json!({
+        "apiVersion": "mesoscloud.io/v1alpha1", "kind": "MarathonApp", "spec": with_fields(usual, spec),
         "metadata": {"name": name, "uid": name, "generation": 2, "creationTimestamp": format!("2026-01-01T00:00:{created:02}Z")},
-    });
-    Arc::new(serde_json::from_value(app).unwrap())
+    }))
 }
 
 fn running(id: &str, version: &str, deployments: Value) -> (String, RunningApp) {
@@ -35,6 +33,16 @@ fn sent(generation: i64) -> Record {
         ends_with_it: true,
     };
     [("/shop".to_owned(), sent)].into()
+}
+
+/// One MarathonApp, while Marathon runs our version of `/shop`.
+fn with_running_shop(declared: &Arc<MarathonApp>, record: Record) -> Observed {
+    Observed {
+        declared: vec![declared.clone()],
+        record,
+        running: [running("/shop", OURS, json!([]))].into(),
+        ..Observed::default()
+    }
 }
 
 #[test]
@@ -250,11 +258,7 @@ fn the_app_of_a_marathon_app_that_is_not_read_stays() {
 #[test]
 fn only_an_accepted_app_is_deleted_with_its_marathon_app() {
     let declared = app("shop", 0, json!({}));
-    let observed = Observed {
-        declared: vec![declared.clone()],
-        running: [running("/shop", OURS, json!([]))].into(),
-        ..Observed::default()
-    };
+    let observed = with_running_shop(&declared, Record::new());
     let planned = changes(&observed).record;
     assert!(!planned["/shop"].ends_with_it);
     let (mut refused, mut accepted) = (planned.clone(), planned);
@@ -268,12 +272,7 @@ fn only_an_accepted_app_is_deleted_with_its_marathon_app() {
 #[test]
 fn a_refused_app_is_sent_again_when_something_has_changed() {
     let declared = app("shop", 0, json!({}));
-    let mut observed = Observed {
-        declared: vec![declared.clone()],
-        record: sent(1),
-        running: [running("/shop", OURS, json!([]))].into(),
-        ..Observed::default()
-    };
+    let mut observed = with_running_shop(&declared, sent(1));
     let refusal = Refusal {
         circumstances: circumstances(&declared, &observed),
         message: "no cmd".to_owned(),
@@ -323,12 +322,7 @@ fn the_older_of_two_marathon_apps_has_the_app() {
 #[test]
 fn the_definition_that_a_restore_brings_back_is_corrected() {
     let shop = app("shop", 0, json!({"drift": "Correct"}));
-    let mut observed = Observed {
-        declared: vec![shop.clone()],
-        record: sent(1),
-        running: [running("/shop", OURS, json!([]))].into(),
-        ..Observed::default()
-    };
+    let mut observed = with_running_shop(&shop, sent(1));
     let mut record = changes(&observed).record;
     note_accepted(&mut record, &observed, &shop, LATER.to_owned());
     observed.record = record;
