@@ -18,11 +18,14 @@ use serde_json::{Value, json};
 
 /// A valid definition, with these fields added or replaced.
 fn definition(fields: &Value) -> Value {
-    let mut definition = json!({"id": "/a", "cmd": "x"});
+    with_fields(json!({"id": "/a", "cmd": "x"}), fields)
+}
+
+fn with_fields(mut object: Value, fields: &Value) -> Value {
     for (name, value) in fields.as_object().unwrap() {
-        definition[name] = value.clone();
+        object[name] = value.clone();
     }
-    definition
+    object
 }
 
 /// What the API does with a whole definition.

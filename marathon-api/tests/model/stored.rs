@@ -3,21 +3,13 @@
 use mesoscloud_marathon_api::app::App;
 use serde_json::{Value, json};
 
-use crate::{definition, errors, patch, put};
+use crate::{definition, errors, patch, put, with_fields};
 
 /// Deserializes an app as it is read from storage.
 fn stored(fields: &Value) -> App {
-    let mut record = definition(fields);
     let defaults = json!({"networks": [{"mode": "host"}],
         "portDefinitions": [{"port": 0, "name": "default", "protocol": "tcp"}]});
-    for (name, value) in defaults.as_object().unwrap() {
-        record
-            .as_object_mut()
-            .unwrap()
-            .entry(name)
-            .or_insert(value.clone());
-    }
-    serde_json::from_value(record).unwrap()
+    serde_json::from_value(with_fields(definition(&defaults), fields)).unwrap()
 }
 
 #[test]

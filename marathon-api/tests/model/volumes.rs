@@ -4,7 +4,7 @@ use mesoscloud_marathon_api::validate::check_resident_update;
 use serde_json::{Value, json};
 
 use crate::rules::assert_rejected;
-use crate::{definition, errors, patch, put};
+use crate::{definition, errors, patch, put, with_fields};
 
 /// The fields of an app with these volumes, and a secret `s`.
 pub fn with_volumes(volumes: &Value) -> Value {
@@ -16,12 +16,8 @@ pub fn persistent(path: &str, persistent: &Value) -> Value {
 }
 
 fn resident(more: &Value) -> Value {
-    let mut fields = with_volumes(&json!([persistent("data", &json!({"size": 10}))]));
-    fields
-        .as_object_mut()
-        .unwrap()
-        .extend(more.as_object().unwrap().clone());
-    fields
+    let fields = with_volumes(&json!([persistent("data", &json!({"size": 10}))]));
+    with_fields(fields, more)
 }
 
 #[test]

@@ -171,8 +171,7 @@ mod tests {
         let mut state = state();
         let first = state.version().to_owned();
         let update = json!({"apps": [], "groups": [{"id": "apps", "apps": [{"id": "c", "cmd": "x"}]}]});
-        let change = state.change("/g", true, |draft| Ok(draft.update_group("/g", &update)?));
-        let second = change.unwrap().version;
+        let second = state.force_put("/g", &update).unwrap().version;
         let earlier = format!("/g/versions/{first}");
         for (path, query, pointer, expected) in [
             ("/", "", "/groups/0/groups/0/apps/0/id", json!("/g/apps/c")),

@@ -1,7 +1,6 @@
 //! What requests for apps and tasks do to a state, without a server.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use axum::response::IntoResponse;
 use futures::FutureExt as _;
@@ -18,8 +17,8 @@ use super::app_update::{Mode, Outcome, Update};
 use super::parameters::Parameters;
 use super::tasks::Kill;
 use super::{apps, tasks};
+use crate::engine::State;
 use crate::engine::tasks::task::Task;
-use crate::engine::{Rules, State};
 use crate::error::ApiError;
 
 const TIME: &str = "2020-01-01T00:00:00.000Z";
@@ -34,12 +33,7 @@ fn task_id(app: &str, number: usize) -> String {
 
 /// `/g/a` has the tasks 0 to 3 on the hosts `h0` to `h3`, of which the last is staging. `/b` has one task, and so has `/deleted`.
 pub fn state() -> State {
-    let mut state = State::new(Rules {
-        launch_timeout: Duration::from_secs(300),
-        revive_interval: Duration::from_secs(1),
-        announces_killing: false,
-        ..Rules::default()
-    });
+    let mut state = State::for_test();
     let apps = [
         app(json!({"id": "/g/a", "cmd": "Sleep 1", "instances": 4})),
         app(json!({"id": "/b", "args": ["sleep"]})),

@@ -1,18 +1,13 @@
 //! Who gets responses: passwords, HTTPS, metrics, and the pages of other sites.
 
-use std::sync::Arc;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use mesoscloud_support::mesos::Mesos;
 use mesoscloud_support::{free_port, http, seconds};
-use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, RootCertStore};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 
 #[tokio::test]
 async fn a_password_and_a_certificate_protect_all_but_ping_and_metrics() {
@@ -68,25 +63,10 @@ async fn a_password_and_a_certificate_protect_all_but_ping_and_metrics() {
     assert_eq!(metrics["gauges"]["marathon.apps.active.gauge"]["value"], 0);
     assert_eq!(metrics["counters"]["marathon.http_requests.401"]["count"], 2);
 
-    let mut roots = RootCertStore::empty();
-    roots.add(certified.cert.der().clone()).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .unwrap()
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    let stream = TcpStream::connect(("127.0.0.1", https)).await.unwrap();
-    let name = ServerName::try_from("localhost").unwrap();
-    let mut stream = TlsConnector::from(Arc::new(config))
-        .connect(name, stream)
-        .await
-        .unwrap();
-    let request = b"GET /ping HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
-    stream.write_all(request).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    let stranger = http::User::new("", "", certified.cert.der().clone()).unwrap();
+    let connection = http::Connection::open(format!("localhost:{https}"), Some(&stranger)).await;
+    let reply = connection.unwrap().request("GET", "/ping", None).await.unwrap();
+    assert_eq!(reply.status, 200, "{reply:?}");
 }
 
 #[tokio::test]

@@ -4,8 +4,6 @@ use mesoscloud_support::mesos::Mesos;
 use mesoscloud_support::{eventually, http, seconds};
 use serde_json::json;
 
-const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
-
 #[tokio::test]
 async fn constraints_named_ports_and_checks_of_mesos_are_kept() {
     let mesos = Mesos::shared().await;
@@ -17,7 +15,7 @@ async fn constraints_named_ports_and_checks_of_mesos_are_kept() {
         "cpus": 0.1, "mem": 32, "constraints": [["hostname", "MAX_PER", "1"]], "portDefinitions": [{"name": "http"}],
         "healthChecks": [{"protocol": "MESOS_HTTP", "path": "/", "delaySeconds": 0, "intervalSeconds": 1}],
     });
-    let created = http::send("POST", marathon.port, "/v2/apps", &JSON, &app.to_string()).await;
+    let created = http::request("POST", marathon.port, "/v2/apps", Some(&app)).await;
     assert_eq!(created.unwrap().status, 201);
     eventually("one task is healthy", seconds(60), async || {
         let app = http::get(marathon.port, "/v2/apps/web").await.ok()?.json();
@@ -50,7 +48,7 @@ async fn what_is_too_large_is_refused_with_its_limit() {
     marathon.wait_until_ready().await;
     for (size, status, limit) in [(600_000, 422, "524288"), (9 << 20, 413, "4194304")] {
         let app = json!({"id": "/big", "cmd": "x", "labels": {"a": "b".repeat(size)}});
-        let refused = http::send("POST", marathon.port, "/v2/apps", &JSON, &app.to_string()).await;
+        let refused = http::request("POST", marathon.port, "/v2/apps", Some(&app)).await;
         let refused = refused.unwrap();
         assert!(
             refused.status == status && refused.body.contains(limit),

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use mesoscloud_support::free_port;
 use mesoscloud_support::marathon::Site;
 use mesoscloud_support::mesos::{Mesos, new_path};
-use mesoscloud_support::{free_port, http};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
+
+use crate::stored::succeed;
 
 /// The operation code of a transaction in ZooKeeper's protocol.
 const MULTI: [u8; 4] = 14_u32.to_be_bytes();
@@ -78,17 +80,9 @@ async fn a_transaction_whose_connection_breaks_is_repeated_by_the_same_leader() 
     let large: String = (0..8000)
         .map(|_| uuid::Uuid::new_v4().simple().to_string())
         .collect();
-    for (method, path, body) in [
-        ("PUT", "/v2/apps/a", json!({"cmd": "x"}).to_string()),
-        ("PUT", "/v2/apps/b", json!({"cmd": large}).to_string()),
-        ("DELETE", "/v2/apps/a?force=true", String::new()),
-    ] {
-        let headers = [("content-type", "application/json")];
-        let reply = http::send(method, marathon.port, path, &headers, &body)
-            .await
-            .unwrap();
-        assert!(reply.status < 300, "{method} {path}: {reply:?}");
-    }
+    succeed(&marathon, "PUT", "/v2/apps/a", json!({"cmd": "x"})).await;
+    succeed(&marathon, "PUT", "/v2/apps/b", json!({"cmd": large})).await;
+    succeed(&marathon, "DELETE", "/v2/apps/a?force=true", Value::Null).await;
     assert!(transactions.load(Ordering::Relaxed) > 9);
     assert_eq!(site.nodes_of(marathon.port).await, candidacy);
     let stored = site.client.list_children(&site.path("mesoscloud/apps")).await;

@@ -9,6 +9,8 @@ use mesoscloud_support::zookeeper::ZooKeeper;
 use mesoscloud_support::{eventually, free_port, http, seconds};
 use serde_json::{Value, json};
 
+use crate::stored::succeed;
+
 #[tokio::test]
 async fn a_standby_passes_requests_on_to_the_leader() {
     let mesos = Mesos::shared().await;
@@ -168,9 +170,7 @@ async fn healthy_tasks_stay_healthy_when_the_leader_changes() {
     let apps = [app("/by-marathon", by_marathon), app("/by-mesos", by_mesos)];
     tokio::join!(first.start_app(&apps[0]), first.start_app(&apps[1]));
     // The response to a change comes when all that was known before is stored.
-    let headers = [("content-type", "application/json")];
-    let changed = http::send("PUT", first.port, "/v2/groups/empty", &headers, "{}").await;
-    assert!(changed.unwrap().status < 300);
+    succeed(&first, "PUT", "/v2/groups/empty", json!({})).await;
 
     first.program.send_signal("TERM");
     let mut responses_of_second = 0;

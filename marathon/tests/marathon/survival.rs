@@ -69,16 +69,9 @@ async fn no_task_is_lost_or_doubled() {
     let site = Site::new(&zookeeper, &path).await;
     let mut marathons = vec![site.start(), site.start()];
     for round in 0..number("SURVIVAL_ROUNDS", 4) {
-        let group = apps(&mut random).to_string();
+        let group = apps(&mut random);
         eventually("the apps are changed", seconds(60), async || {
-            let headers = [("content-type", "application/json")];
-            let changed = http::send(
-                "PUT",
-                marathons[1].port,
-                "/v2/groups/?force=true",
-                &headers,
-                &group,
-            );
+            let changed = http::request("PUT", marathons[1].port, "/v2/groups/?force=true", Some(&group));
             changed.await.ok().filter(|reply| reply.status == 200)
         })
         .await;

@@ -184,26 +184,19 @@ fn health_check(check: &HealthCheck, ports: &[Assigned<'_>]) -> HealthCheckInfo 
 
 #[cfg(test)]
 mod tests {
+    use mesoscloud_support::objects::{typed, with_fields};
     use serde_json::{Value, json};
 
     use super::*;
 
     /// The `TaskInfo` of the first task of an app with these fields.
     fn info(fields: &Value) -> Value {
-        let mut definition = json!({"id": "/shop/web", "cmd": "x"});
-        definition
-            .as_object_mut()
-            .unwrap()
-            .extend(fields.as_object().unwrap().clone());
+        let definition = with_fields(json!({"id": "/shop/web", "cmd": "x"}), fields);
         let app = App::read(None, None, &definition).unwrap();
         let ports = [31000, 31001];
         let task = json!({"id": "web.1", "app": "/web", "version": "", "slave": "S0", "host": "a", "attributes": {},
             "ports": ports[..app.host_ports().len()], "checks": [], "staged_at": "2016-04-01T12:00:00Z"});
-        json!(task_info(
-            &app,
-            &serde_json::from_value(task).unwrap(),
-            Launch::default()
-        ))
+        json!(task_info(&app, &typed(task), Launch::default()))
     }
 
     #[test]

@@ -183,11 +183,6 @@ mod tests {
         state.tasks.of(app).map(|task| task.id.clone()).collect()
     }
 
-    fn put(state: &mut State, group: &str, update: serde_json::Value) {
-        let changed = state.change(group, true, |draft| Ok(draft.update_group(group, &update)?));
-        changed.unwrap();
-    }
-
     #[test]
     fn nothing_is_killed_launched_or_overwritten_because_a_record_is_unreadable() {
         let mut names: Vec<String> = stored_records().into_keys().collect();
@@ -237,11 +232,8 @@ mod tests {
                 let mut state = open(&damaged(name));
                 assert!(state.set_aside_because("/outside/app").is_some());
                 if is_replaced {
-                    put(
-                        &mut state,
-                        "/outside",
-                        json!({"apps": [{"id": "app", "cmd": "x"}]}),
-                    );
+                    let update = json!({"apps": [{"id": "app", "cmd": "x"}]});
+                    state.force_put("/outside", &update).unwrap();
                 } else {
                     state.discard_set_aside("/outside/app");
                 }
@@ -277,7 +269,7 @@ mod tests {
             (&deployment, "/", json!({"apps": []}), true),
         ] {
             let mut state = open(&damaged(name));
-            put(&mut state, group, update);
+            state.force_put(group, &update).unwrap();
             assert_eq!(lead(&mut state).written.contains(name), is_replaced, "{name}");
             assert_eq!(state.unreadable_records(), usize::from(!is_replaced), "{name}");
         }

@@ -4,7 +4,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::json;
 
-use super::scenarios::{calls, count_calls, handle, marathon, offer, put, start};
+use super::scenarios::{calls, count_calls, marathon, offer, put, start};
 use crate::engine::State;
 
 fn with_grace_period(seconds: usize) -> State {
@@ -13,10 +13,7 @@ fn with_grace_period(seconds: usize) -> State {
 
 fn subscribe_again(state: &mut State) {
     state.lose_master();
-    handle(
-        state,
-        json!({"type": "SUBSCRIBED", "subscribed": {"framework_id": {"value": "F"}}}),
-    );
+    state.hear_subscribed();
 }
 
 #[test]

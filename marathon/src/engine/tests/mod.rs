@@ -1,6 +1,7 @@
 //! Tests of the engine as a whole.
 
 mod changes;
+mod fixtures;
 mod grace_period;
 mod round_trip;
 mod scenarios;

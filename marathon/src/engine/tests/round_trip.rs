@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mesoscloud_support::objects::with_fields;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -43,8 +44,7 @@ fn random_app(random: &mut StdRng, id: &str) -> Value {
     ];
     let mut app = json!({"id": id, "cmd": "x", "cpus": 0.1, "mem": 32});
     for _ in 0..random.random_range(0..4) {
-        let fields = options.choose(random).unwrap().as_object().unwrap();
-        app.as_object_mut().unwrap().extend(fields.clone());
+        app = with_fields(app, options.choose(random).unwrap());
     }
     app.as_object_mut().unwrap().retain(|_, value| !value.is_null());
     app
@@ -72,7 +72,7 @@ fn act(state: &mut State, random: &mut StdRng) -> bool {
             ];
             let status = json!({"task_id": {"value": task.id}, "agent_id": {"value": task.slave}, "message": "\"ü\"",
                 "state": kinds.choose(random), "healthy": random.random_bool(0.8), "unreachable_time": {"nanoseconds": 1}});
-            handle(state, json!({"type": "UPDATE", "update": {"status": status}}));
+            state.hear_status(&status);
         }
         _ => {
             let group = *["/", "/g", "/g/h"].choose(random).unwrap();
@@ -84,9 +84,7 @@ fn act(state: &mut State, random: &mut StdRng) -> bool {
                 json!({"dependencies": ["/a"]}),
             ];
             let update = updates.choose(random).unwrap();
-            return state
-                .change(group, true, |draft| Ok(draft.update_group(group, update)?))
-                .is_ok();
+            return state.force_put(group, update).is_ok();
         }
     }
     false
@@ -101,10 +99,7 @@ fn every_state_is_read_back_as_it_was() {
         let mut state = open(&records);
         state.groups.get_mut("/").unwrap().version = state.now.to_string();
         state.random = StdRng::seed_from_u64(seed);
-        handle(
-            &mut state,
-            json!({"type": "SUBSCRIBED", "subscribed": {"framework_id": {"value": "F"}}}),
-        );
+        state.hear_subscribed();
         state
             .change("/", true, |draft| Ok(draft.update_group("/g", &json!({}))?))
             .unwrap();
@@ -112,13 +107,8 @@ fn every_state_is_read_back_as_it_was() {
             state.now = state.now + Duration::from_secs(1);
             accepted += usize::from(act(&mut state, &mut random));
             state.tick();
-            let changed = state.take_effects().changed;
-            for (name, record) in state.records(&changed) {
-                match record {
-                    Some(record) => records.insert(name, record),
-                    None => records.remove(&name),
-                };
-            }
+            let effects = state.take_effects();
+            state.store_in(&mut records, &effects);
             let read = open(&records);
             assert_eq!(read.unreadable_records(), 0, "seed {seed}, step {step}");
             assert_eq!(read.apps, state.apps, "seed {seed}, step {step}");

@@ -2,28 +2,20 @@
 
 use std::time::Duration;
 
+use mesoscloud_support::objects::typed;
 use serde_json::{Value, json};
 
+use crate::engine::State;
 use crate::engine::tasks::probe::Outcome;
-use crate::engine::{Rules, State};
 use crate::mesos::TaskState;
 
 /// A Marathon that is registered and has these apps.
 pub(super) fn marathon(apps: &Value) -> State {
-    let mut state = State::new(Rules {
-        launch_timeout: Duration::from_secs(300),
-        revive_interval: Duration::from_secs(1),
-        announces_killing: true,
-        ..Rules::default()
-    });
-    let id = json!({"framework_id": {"value": "F"}});
-    handle(&mut state, json!({"type": "SUBSCRIBED", "subscribed": id}));
+    let mut state = State::for_test();
+    state.rules.announces_killing = true;
+    state.hear_subscribed();
     put(&mut state, apps);
     state
-}
-
-pub(super) fn handle(state: &mut State, event: Value) {
-    state.handle_event(serde_json::from_value(event).unwrap());
 }
 
 pub(super) fn put(state: &mut State, apps: &Value) {
@@ -62,7 +54,7 @@ fn agent(number: usize) -> Value {
 
 /// Offers one agent, and returns the tasks that are launched.
 pub(super) fn offer(state: &mut State) -> Vec<Value> {
-    handle(state, json!({"type": "OFFERS", "offers": {"offers": [agent(0)]}}));
+    state.hear_offers(&[agent(0)]);
     let accepted = calls(state, "ACCEPT");
     let launched = accepted
         .iter()
@@ -72,7 +64,7 @@ pub(super) fn offer(state: &mut State) -> Vec<Value> {
 
 fn update(state: &mut State, task: &Value, kind: &str) {
     let status = json!({"task_id": task["task_id"], "agent_id": {"value": "S0"}, "state": kind});
-    handle(state, json!({"type": "UPDATE", "update": {"status": status}}));
+    state.hear_status(&status);
     state.settle();
 }
 
@@ -102,8 +94,7 @@ fn an_app_that_fits_nowhere_asks_for_offers_once() {
 fn a_task_that_does_not_answer_is_checked_once_at_a_time() {
     let check = json!([{"protocol": "TCP", "intervalSeconds": 1, "timeoutSeconds": 1_000_000}]);
     let mut state = marathon(&json!([{"id": "a", "cmd": "x", "healthChecks": check}]));
-    let task = offer(&mut state).remove(0);
-    update(&mut state, &task, "TASK_RUNNING");
+    start(&mut state);
     let mut due = |seconds: usize| {
         let due = (0..seconds).flat_map(|_| {
             state.now = state.now + Duration::from_secs(1);
@@ -127,10 +118,8 @@ fn an_app_that_waits_for_its_turn_is_kept_running_as_it_was() {
         ])
     };
     let mut state = marathon(&apps("old"));
-    let first = offer(&mut state).remove(0);
-    update(&mut state, &first, "TASK_RUNNING");
-    let second = offer(&mut state).remove(0);
-    update(&mut state, &second, "TASK_RUNNING");
+    assert_eq!(start(&mut state).len(), 1);
+    let second = start(&mut state).remove(0);
     assert_eq!(state.deployments.iter().count(), 0);
 
     put(&mut state, &apps("new"));
@@ -164,14 +153,13 @@ fn the_tasks_of_an_unreachable_agent_are_replaced_and_forgotten_as_their_app_say
     ] {
         let app = json!([{"id": "a", "cmd": "x", "cpus": 0.1, "unreachableStrategy": strategy}]);
         let mut state = marathon(&app);
-        let old = offer(&mut state).remove(0);
-        update(&mut state, &old, "TASK_RUNNING");
+        let old = start(&mut state).remove(0);
         let lost = json!({
             "task_id": old["task_id"], "agent_id": {"value": "S0"}, "state": "TASK_LOST",
             "unreachable_time": {"nanoseconds": 1},
         });
         state.now = state.now + Duration::from_secs(100);
-        handle(&mut state, json!({"type": "UPDATE", "update": {"status": lost}}));
+        state.hear_status(&lost);
         let (mut launched, mut is_known) = (None, Vec::new());
         for second in 0..100 {
             if let Some(task) = offer(&mut state).pop() {
@@ -201,15 +189,13 @@ fn the_tasks_of_an_unreachable_agent_are_replaced_and_forgotten_as_their_app_say
 fn a_task_that_comes_back_keeps_running_instead_of_the_one_in_its_place() {
     let strategy = json!({"inactiveAfterSeconds": 0, "expungeAfterSeconds": 60});
     let mut state = marathon(&json!([{"id": "a", "cmd": "x", "cpus": 0.1, "unreachableStrategy": strategy}]));
-    let old = offer(&mut state).remove(0);
-    update(&mut state, &old, "TASK_RUNNING");
+    let old = start(&mut state).remove(0);
     state.now = state.now + Duration::from_secs(1);
     let lost = json!({
         "task_id": old["task_id"], "agent_id": {"value": "S0"}, "state": "TASK_LOST", "unreachable_time": {"nanoseconds": 1},
     });
-    handle(&mut state, json!({"type": "UPDATE", "update": {"status": lost}}));
-    let new = offer(&mut state).remove(0);
-    update(&mut state, &new, "TASK_RUNNING");
+    state.hear_status(&lost);
+    let new = start(&mut state).remove(0);
     assert_eq!(calls(&mut state, "KILL"), Vec::<Value>::new());
     update(&mut state, &old, "TASK_RUNNING");
     let killed = calls(&mut state, "KILL");
@@ -227,10 +213,7 @@ fn a_task_that_its_agent_refuses_has_failed_but_one_that_the_master_refuses_has_
             "task_id": task["task_id"], "agent_id": {"value": "S0"}, "state": "TASK_LOST", "source": source,
             "message": "No such user '?'",
         });
-        handle(
-            &mut state,
-            json!({"type": "UPDATE", "update": {"status": status}}),
-        );
+        state.hear_status(&status);
         let failure = state.failures.get("/a").map(|failure| failure.message.as_str());
         assert_eq!(failure, has_failed.then_some("No such user '?'"), "{source}");
         assert_eq!(
@@ -244,8 +227,7 @@ fn a_task_that_its_agent_refuses_has_failed_but_one_that_the_master_refuses_has_
 #[test]
 fn tasks_are_looked_for_on_an_agent_that_comes_back() {
     let mut state = marathon(&json!([{"id": "a", "cmd": "x"}]));
-    let task = offer(&mut state).remove(0);
-    update(&mut state, &task, "TASK_RUNNING");
+    let task = start(&mut state).remove(0);
     assert_eq!(count_calls(&mut state, 60, "RECONCILE"), 2, "of a new agent");
     offer(&mut state);
     assert_eq!(count_calls(&mut state, 60, "RECONCILE"), 0, "of the same one");
@@ -368,10 +350,7 @@ fn a_container_with_its_own_address_is_checked_there_unless_it_has_a_host_port()
     let task = offer(&mut state).remove(0);
     let networks = json!({"network_infos": [{"ip_addresses": [{"ip_address": "10.0.0.7"}]}]});
     let status = json!({"task_id": task["task_id"], "state": "TASK_RUNNING", "container_status": networks});
-    handle(
-        &mut state,
-        json!({"type": "UPDATE", "update": {"status": status}}),
-    );
+    state.hear_status(&status);
     state.now = state.now + Duration::from_secs(5);
     let targets = state
         .due_probes()
@@ -408,10 +387,7 @@ fn a_lost_agent_delays_nothing_but_a_slow_failure_does() {
             let status = json!({
                 "task_id": task["task_id"], "state": "TASK_LOST", "source": "SOURCE_MASTER", "unreachable_time": unreachable_time,
             });
-            handle(
-                &mut state,
-                json!({"type": "UPDATE", "update": {"status": status}}),
-            );
+            state.hear_status(&status);
         }
         let tasks = start(&mut state);
         assert_eq!(tasks.len(), 30);
@@ -438,10 +414,7 @@ fn an_agent_is_used_before_and_after_its_maintenance() {
         let mut offered = agent(0);
         let duration = duration.map(|duration| json!({"nanoseconds": duration}));
         offered["unavailability"] = json!({"start": {"nanoseconds": start}, "duration": duration});
-        handle(
-            &mut state,
-            json!({"type": "OFFERS", "offers": {"offers": [offered]}}),
-        );
+        state.hear_offers(&[offered]);
         assert_eq!(state.tasks_of("/a").len(), usize::from(is_used), "{start}");
     }
 }
@@ -451,10 +424,7 @@ fn one_round_launches_a_limited_number_of_bytes_and_asks_for_the_other_offers_ag
     let app = json!([{"id": "a", "cmd": "x".repeat(400_000), "cpus": 0.01, "mem": 1, "instances": 3000}]);
     let mut state = marathon(&app);
     let offers: Vec<Value> = (0..100).map(agent).collect();
-    handle(
-        &mut state,
-        json!({"type": "OFFERS", "offers": {"offers": offers}}),
-    );
+    state.hear_offers(&offers);
     assert_eq!(state.tasks_of("/a").len(), 21);
     let declined = calls(&mut state, "DECLINE").remove(0);
     assert_eq!(declined["decline"]["filters"]["refuse_seconds"], 0);
@@ -471,10 +441,7 @@ fn the_framework_is_forgotten_only_if_the_master_has_removed_it() {
         ),
     ] {
         let mut state = marathon(&json!([]));
-        handle(
-            &mut state,
-            json!({"type": "ERROR", "error": {"message": message}}),
-        );
+        state.handle_event(typed(json!({"type": "ERROR", "error": {"message": message}})));
         assert_eq!(state.framework.is_some(), is_kept, "{message}");
     }
 }
@@ -494,10 +461,7 @@ fn an_app_that_waits_for_its_turn_launches_no_definition_that_has_never_run() {
     };
     // The first deployment is replaced before it is the turn of `b`.
     let mut state = marathon(&apps("first"));
-    let update_both = json!({"apps": apps("second")});
-    state
-        .change("/", true, |draft| Ok(draft.update_group("/", &update_both)?))
-        .unwrap();
+    state.force_put("/", &json!({"apps": apps("second")})).unwrap();
     assert_eq!(start(&mut state).len(), 1);
     let task = start(&mut state).remove(0);
     assert_eq!(

@@ -264,17 +264,9 @@ mod tests {
     fn acceptor() -> TlsAcceptor {
         let made = rcgen::generate_simple_self_signed(["other.example".to_owned()]).unwrap();
         let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
-        let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        let config = config
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_no_client_auth();
-        Arc::new(
-            config
-                .with_single_cert(vec![made.cert.der().clone()], key)
-                .unwrap(),
-        )
-        .into()
+        let config = ServerConfig::builder().with_no_client_auth();
+        let config = config.with_single_cert(vec![made.cert.der().clone()], key);
+        Arc::new(config.unwrap()).into()
     }
 
     #[tokio::test]

@@ -7,7 +7,6 @@ use mesoscloud_marathon_api::takeover::{ChangeKind, Outcome};
 use mesoscloud_support::mesos::Mesos;
 use mesoscloud_support::{eventually, seconds};
 use serde_json::json;
-use tokio::task::spawn_blocking;
 
 use self::steps::{
     NEW, OLD, Processes, cancel_deployment, crash, ended, expect, get, ready, send, servers, stop, takeover,
@@ -42,7 +41,7 @@ async fn every_task_keeps_its_process(version: &str) {
     let (before, framework) = (processes.living(3).await, original.framework_id().await);
     let served = servers(&original, "/shop/web").await;
 
-    let mut command = site.start_takeover(&[], &[]);
+    let command = site.start_takeover(&[], &[]);
     eventually("it says when to stop the originals", seconds(30), async || {
         command
             .log()
@@ -50,7 +49,7 @@ async fn every_task_keeps_its_process(version: &str) {
             .then_some(())
     })
     .await;
-    let (code, log) = ended(site.start()).await;
+    let (code, log) = ended(site.start().program).await;
     assert!(
         code == Some(1)
             && log.contains("takeover that is not complete")
@@ -59,9 +58,7 @@ async fn every_task_keeps_its_process(version: &str) {
     );
     stop(standby).await;
     stop(original).await;
-    let (code, log) = spawn_blocking(move || (command.wait(), command.log()))
-        .await
-        .unwrap();
+    let (code, log) = ended(command).await;
     assert_eq!(code, Some(0), "{log}");
     expect(&site, "commit", Outcome::TakenOver).await;
 
@@ -128,7 +125,7 @@ async fn the_way_back_says_what_it_undoes_and_a_second_takeover_works() {
     expect(&site, "prepare", Outcome::Prepared).await;
     stop(original).await;
     expect(&site, "commit", Outcome::TakenOver).await;
-    assert_eq!(ended(site.start_original(NEW, &[])).await.0, Some(104));
+    assert_eq!(ended(site.start_original(NEW, &[]).program).await.0, Some(104));
 
     let own = ready(site.start()).await;
     let report = expect(&site, "revert --dry-run", Outcome::Ready).await;
@@ -149,7 +146,7 @@ async fn the_way_back_says_what_it_undoes_and_a_second_takeover_works() {
     expect(&site, "revert", Outcome::Unconfirmed).await;
     expect(&site, "revert --discard-changes", Outcome::Reverted).await;
     expect(&site, "revert", Outcome::Reverted).await;
-    let (code, log) = ended(site.start()).await;
+    let (code, log) = ended(site.start().program).await;
     assert!(
         code == Some(1) && log.contains("has apps of the original"),
         "{log}"

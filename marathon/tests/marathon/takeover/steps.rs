@@ -5,7 +5,7 @@ use std::process::Command;
 
 use mesoscloud_marathon_api::takeover::{Outcome, Report};
 use mesoscloud_support::marathon::{Marathon, Site};
-use mesoscloud_support::{eventually, http, seconds};
+use mesoscloud_support::{Program, eventually, http, seconds};
 use serde_json::{Value, json};
 use tempfile::{NamedTempFile, TempDir};
 use tokio::task::spawn_blocking;
@@ -18,10 +18,7 @@ pub async fn takeover(site: &Site, line: &str, settings: &[(&str, &str)]) -> Rep
     let file = NamedTempFile::new().unwrap();
     let mut arguments: Vec<&str> = line.split_whitespace().collect();
     arguments.extend(["--report", file.path().to_str().unwrap()]);
-    let mut program = site.start_takeover(&arguments, settings);
-    let (code, log) = spawn_blocking(move || (program.wait(), program.log()))
-        .await
-        .unwrap();
+    let (code, log) = ended(site.start_takeover(&arguments, settings)).await;
     let report: Report = serde_json::from_slice(&std::fs::read(file).unwrap()).expect(&log);
     assert_eq!(code == Some(0), report.outcome.is_success(), "{log}");
     assert!(log.contains(&report.to_string()), "{log}");
@@ -40,15 +37,15 @@ pub async fn ready(marathon: Marathon) -> Marathon {
 }
 
 /// Returns the exit code.
-pub async fn ended(mut marathon: Marathon) -> (Option<i32>, String) {
-    spawn_blocking(move || (marathon.program.wait(), marathon.program.log()))
+pub async fn ended(mut program: Program) -> (Option<i32>, String) {
+    spawn_blocking(move || (program.wait(), program.log()))
         .await
         .unwrap()
 }
 
 pub async fn stop(marathon: Marathon) {
     marathon.program.send_signal("TERM");
-    ended(marathon).await;
+    ended(marathon.program).await;
 }
 
 pub async fn get(marathon: &Marathon, path: &str) -> Value {

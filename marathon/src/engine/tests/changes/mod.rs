@@ -7,13 +7,12 @@ mod residents;
 mod service_ports;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use crate::engine::apps::deployment::Deployment;
 use crate::engine::apps::draft::Draft;
-use crate::engine::{Effects, Rules, State};
+use crate::engine::{Effects, State};
 use crate::error::ApiError;
 
 /// A leader and what it has stored.
@@ -22,20 +21,11 @@ struct Marathon {
     records: BTreeMap<String, Vec<u8>>,
 }
 
-fn new_state() -> State {
-    State::new(Rules {
-        launch_timeout: Duration::from_secs(300),
-        revive_interval: Duration::from_secs(1),
-        announces_killing: false,
-        ..Rules::default()
-    })
-}
-
 impl Marathon {
     /// One whose root has been given this update.
     fn with(root: &Value) -> Self {
         let mut marathon = Self {
-            state: new_state(),
+            state: State::for_test(),
             records: BTreeMap::new(),
         };
         marathon.put("/", root).unwrap();
@@ -53,26 +43,20 @@ impl Marathon {
 
     /// `PUT /v2/groups/GROUP?force=true`.
     fn put(&mut self, group: &str, update: &Value) -> Result<Deployment, ApiError> {
-        self.state
-            .change(group, true, |draft| Ok(draft.update_group(group, update)?))
+        self.state.force_put(group, update)
     }
 
     /// Decides what follows from the changes so far, and stores it.
     fn store(&mut self) -> Effects {
         self.state.settle();
         let effects = self.state.take_effects();
-        for (name, record) in self.state.records(&effects.changed) {
-            match record {
-                Some(record) => self.records.insert(name, record),
-                None => self.records.remove(&name),
-            };
-        }
+        self.state.store_in(&mut self.records, &effects);
         effects
     }
 
     /// Another leader continues with the records.
     fn elect(&mut self) {
-        self.state = new_state();
+        self.state = State::for_test();
         for (name, record) in &self.records {
             self.state.restore(name, record).unwrap();
         }

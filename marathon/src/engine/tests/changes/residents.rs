@@ -18,25 +18,22 @@ impl Marathon {
     fn subscribed(root: &Value) -> Self {
         let mut marathon = Self::with(root);
         marathon.state.now = marathon.state.now + Duration::from_secs(10);
-        marathon.hear(json!({"type": "SUBSCRIBED", "subscribed": {"framework_id": {"value": "F"}}}));
+        marathon.state.hear_subscribed();
+        marathon.store();
         marathon
     }
 
-    /// Handles an event of Mesos, and returns the operations that follow.
-    fn hear(&mut self, event: Value) -> Vec<Value> {
-        self.state.handle_event(serde_json::from_value(event).unwrap());
+    /// Handles an offer of Mesos, and returns the operations that follow.
+    fn offer(&mut self, resources: &Value) -> Vec<Value> {
+        let offer = json!({
+            "id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "h", "allocation_info": {"role": "g"}, "resources": resources,
+        });
+        self.state.hear_offers(&[offer]);
         let calls = self.store().calls;
         let operations = calls
             .iter()
             .filter_map(|call| json!(call)["accept"]["operations"].as_array().cloned());
         operations.flatten().collect()
-    }
-
-    fn offer(&mut self, resources: &Value) -> Vec<Value> {
-        let offer = json!({
-            "id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "h", "allocation_info": {"role": "g"}, "resources": resources,
-        });
-        self.hear(json!({"type": "OFFERS", "offers": {"offers": [offer]}}))
     }
 
     /// Lets the app reserve resources, and returns them as Mesos would offer them.
@@ -51,9 +48,9 @@ impl Marathon {
     }
 
     fn report(&mut self, task: &str, state: &str) {
-        self.hear(
-            json!({"type": "UPDATE", "update": {"status": {"task_id": {"value": task}, "state": state}}}),
-        );
+        let status = json!({"task_id": {"value": task}, "state": state});
+        self.state.hear_status(&status);
+        self.store();
     }
 
     fn wait(&mut self, seconds: u64) {

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use mesoscloud_marathon_api::time::Timestamp;
-use mesoscloud_marathon_api::validate::Policy;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -12,9 +11,9 @@ use serde_json::{Value, json};
 
 use super::ledger::{instance_of, operands};
 use super::mesos::{AGENTS, Mesos};
+use crate::engine::State;
 use crate::engine::tasks::probe::{Outcome, Probe, Purpose};
 use crate::engine::tasks::reservation::InstanceKey;
-use crate::engine::{Rules, State};
 
 /// When Marathon reconciles after a subscription, and how often from then on, as in the driver.
 const RECONCILE_DELAY: Duration = Duration::from_secs(15);
@@ -38,17 +37,8 @@ pub(super) struct World {
 }
 
 fn new_state(now: Timestamp, seed: u64, role: &str) -> State {
-    let mut state = State::new(Rules {
-        launch_timeout: Duration::from_secs(300),
-        revive_interval: Duration::from_secs(1),
-        announces_killing: false,
-        withholds_pull_configs: false,
-        policy: Policy {
-            default_role: role.to_owned(),
-            ..Policy::default()
-        },
-        principal: None,
-    });
+    let mut state = State::for_test();
+    role.clone_into(&mut state.rules.policy.default_role);
     state.now = now;
     state.random = StdRng::seed_from_u64(seed);
     state
@@ -103,12 +93,7 @@ impl World {
         if self.random.random_bool(self.risk) {
             return self.replace_marathon();
         }
-        for (name, record) in self.marathon.records(&effects.changed) {
-            match record {
-                Some(record) => drop(self.store.insert(name, record)),
-                None => drop(self.store.remove(&name)),
-            }
-        }
+        self.marathon.store_in(&mut self.store, &effects);
         for call in effects.calls {
             if self.random.random_bool(self.risk) {
                 return self.replace_marathon();
