@@ -1,8 +1,7 @@
 //! `spec.proxies.apps`, and the Services of MarathonApps. No pod runs here, so the proxy never responds.
 
-use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
+use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Service;
-use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_support::eventually;
@@ -11,7 +10,7 @@ use serde_json::json;
 
 use crate::create_and_wait;
 use crate::marathon_app::says;
-use crate::server::{ApiServer, Operator, PATIENCE, merge_patch, start_apps, wait_for_object};
+use crate::server::{ApiServer, Operator, PATIENCE, merge_patch, pod_templates, start_apps, wait_for_object};
 
 const NAMESPACE: &str = "app-addresses";
 
@@ -24,22 +23,6 @@ async fn the_proxy_restarts_nothing_and_only_the_operators_own_services_are_chan
     let apps = Api::<MarathonApp>::namespaced(client.clone(), NAMESPACE);
     let services = Api::<Service>::namespaced(client.clone(), NAMESPACE);
     let deployments = Api::<Deployment>::namespaced(client.clone(), NAMESPACE);
-    let templates = async || {
-        let (sets, all) = (
-            Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE),
-            ListParams::default(),
-        );
-        let sets = sets
-            .list(&all)
-            .await
-            .unwrap()
-            .into_iter()
-            .map(|set| set.spec.unwrap().template);
-        let proxies = deployments.list(&all).await.unwrap().into_iter();
-        let proxies = proxies.filter(|proxy| proxy.name_any() != "blue-apps-proxy");
-        sets.chain(proxies.map(|proxy| proxy.spec.unwrap().template))
-            .collect::<Vec<_>>()
-    };
     let theirs = json!({"metadata": {"name": "taken"}, "spec": {"ports": [{"port": 1}]}});
     let theirs = create_object(&services, theirs).await.unwrap();
     for name in ["web.v2", "taken"] {
@@ -52,10 +35,8 @@ async fn the_proxy_restarts_nothing_and_only_the_operators_own_services_are_chan
     }
     assert!(services.get_opt("web-v2").await.unwrap().is_none());
 
-    let (before, clouds) = (
-        templates().await,
-        Api::<MesosCloud>::namespaced(client.clone(), NAMESPACE),
-    );
+    let before = pod_templates(&client, NAMESPACE).await;
+    let clouds = Api::<MesosCloud>::namespaced(client.clone(), NAMESPACE);
     merge_patch(&clouds, "blue", json!({"spec": {"proxies": {"apps": {}}}})).await;
     wait_for_object(deployments.clone(), "blue-apps-proxy", "exists", |_| true).await;
     wait_for_object(
@@ -79,7 +60,9 @@ async fn the_proxy_restarts_nothing_and_only_the_operators_own_services_are_chan
         services.get("web-v2").await.unwrap().owner_references()[0].name,
         "web.v2"
     );
-    assert_eq!(templates().await, before);
+    let mut after = pod_templates(&client, NAMESPACE).await;
+    after.remove("blue-apps-proxy");
+    assert_eq!(after, before);
 
     for name in ["taken", "web.v2"] {
         merge_patch(&apps, name, json!({"spec": {"service": null}})).await;

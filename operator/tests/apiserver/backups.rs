@@ -1,23 +1,17 @@
 //! `spec.backup`.
 
-use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
-use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use mesoscloud_crds::MesosCloud;
-use mesoscloud_support::eventually;
-use mesoscloud_support::objects::create_object;
+use mesoscloud_support::objects::{create_object, typed};
 use serde_json::{Value, json};
 
-use crate::conditions::condition;
+use crate::conditions::{condition, wait_for_reason};
 use crate::create_and_wait;
-use crate::external::wait_for_reason;
-use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merge_patch, wait_for_object};
-
-const DRY_RUN: PostParams = PostParams {
-    dry_run: true,
-    field_manager: None,
+use crate::server::{
+    ApiServer, DRY_RUN, Operator, cloud, create_namespace, list, merge_patch, patch_status, pod_templates,
+    wait_for_object,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -48,10 +42,7 @@ async fn a_cloud_accepts_the_schedules_that_a_cron_job_does() {
     for schedule in in_each_field.chain(others) {
         let pod = json!({"restartPolicy": "Never", "containers": [{"name": "c", "image": "i"}]});
         let job = json!({"metadata": {"name": "j"}, "spec": {"schedule": schedule, "jobTemplate": {"spec": {"template": {"spec": pod}}}}});
-        let is_valid = jobs
-            .create(&DRY_RUN, &serde_json::from_value(job).unwrap())
-            .await
-            .is_ok();
+        let is_valid = jobs.create(&DRY_RUN, &typed(job)).await.is_ok();
         let cloud = cloud(
             "schedules",
             "blue",
@@ -75,28 +66,12 @@ async fn backups_are_scheduled_without_a_restart_and_their_results_are_reported(
     let (_server, client) = ApiServer::shared().await;
     let operator = Operator::start(client.clone(), "backups").await;
     create_and_wait(&client, "backups", "blue", json!({})).await;
-    let templates = async || {
-        let all = ListParams::default();
-        let sets = Api::<StatefulSet>::namespaced(client.clone(), "backups")
-            .list(&all)
-            .await
-            .unwrap();
-        let proxies = Api::<Deployment>::namespaced(client.clone(), "backups")
-            .list(&all)
-            .await
-            .unwrap();
-        let sets = sets.into_iter().map(|set| set.spec.unwrap().template);
-        sets.chain(proxies.into_iter().map(|proxy| proxy.spec.unwrap().template))
-            .collect::<Vec<_>>()
-    };
-    let (before, clouds) = (
-        templates().await,
-        Api::<MesosCloud>::namespaced(client.clone(), "backups"),
-    );
+    let before = pod_templates(&client, "backups").await;
+    let clouds = Api::<MesosCloud>::namespaced(client.clone(), "backups");
     let setting = json!({"s3": {"url": "s3://backups/mesos", "credentialsSecret": "s3"}});
     merge_patch(&clouds, "blue", json!({"spec": {"backup": setting}})).await;
     wait_for_reason(&client, "backups", "blue", "BackupsReady", "BackupScheduled").await;
-    assert_eq!(templates().await, before);
+    assert_eq!(pod_templates(&client, "backups").await, before);
 
     let schedules = Api::<CronJob>::namespaced(client.clone(), "backups");
     let schedule = json!(schedules.get("blue-backup").await.unwrap());
@@ -112,18 +87,12 @@ async fn backups_are_scheduled_without_a_restart_and_their_results_are_reported(
         create_object(&pods, pod).await.unwrap();
         let ended = json!({"exitCode": code, "message": name, "finishedAt": format!("2030-01-01T03:00:0{}Z", 1 - code)});
         let container = json!({"name": "backup", "image": "i", "imageID": "", "ready": false, "restartCount": 0, "state": {"terminated": ended}});
-        let status = Patch::Merge(json!({"status": {"containerStatuses": [container]}}));
-        pods.patch_status(name, &PatchParams::default(), &status)
-            .await
-            .unwrap();
+        patch_status(&pods, name, json!({"containerStatuses": [container]})).await;
         let told = wait_for_reason(&client, "backups", "blue", "BackupsReady", reason).await;
         assert_eq!(condition(&told, "BackupsReady").unwrap().message, name);
         assert_eq!(condition(&told, "Stalled").unwrap().status, "False");
         let metric = format!(r#"backup_failing{{namespace="backups",name="blue"}} {failing}"#);
-        eventually("the metric tells it", PATIENCE, async || {
-            operator.metrics.text().contains(&metric).then_some(())
-        })
-        .await;
+        operator.wait_for_metric(&metric).await;
     }
 
     merge_patch(&clouds, "blue", json!({"spec": {"backup": null}})).await;
@@ -132,6 +101,5 @@ async fn backups_are_scheduled_without_a_restart_and_their_results_are_reported(
     })
     .await;
     assert_eq!(ended.status.unwrap().backup, None);
-    let left = schedules.list(&ListParams::default()).await.unwrap();
-    assert_eq!(left.items, []);
+    assert_eq!(list::<CronJob>(&client, "backups").await, []);
 }

@@ -7,14 +7,16 @@ use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Service};
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
-use kube::{Api, ResourceExt as _};
+use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_support::eventually;
-use mesoscloud_support::objects::create_object;
+use mesoscloud_support::objects::{create_object, declared_cloud, typed};
 use serde_json::json;
 
-use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merge_patch, wait_for_object};
+use crate::server::{
+    ApiServer, Operator, PATIENCE, cloud, create_namespace, list, merge_patch, patch_status, wait_for_object,
+};
 use crate::{create_and_wait, create_cloud};
 
 /// A cloud's condition of this type, if its status has one.
@@ -25,6 +27,13 @@ pub(crate) fn condition<'a>(cloud: &'a MesosCloud, type_: &str) -> Option<&'a Co
 
 fn has_reason(cloud: &MesosCloud, type_: &str, reason: &str) -> bool {
     condition(cloud, type_).is_some_and(|c| c.reason == reason)
+}
+
+/// Waits until a cloud's condition of this type has this reason. Returns the cloud.
+pub async fn wait_for_reason(client: &Client, ns: &str, name: &str, type_: &str, reason: &str) -> MesosCloud {
+    let clouds = Api::<MesosCloud>::namespaced(client.clone(), ns);
+    let what = format!("has {type_} with {reason}");
+    wait_for_object(clouds, name, &what, |cloud| has_reason(cloud, type_, reason)).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -46,10 +55,7 @@ async fn no_two_clouds_get_the_same_host_ports() {
 
     let clouds = Api::<MesosCloud>::namespaced(client.clone(), "five");
     create_and_wait(&client, "five", "third", json!({"slaves": {"basePort": 5072}})).await;
-    let refused = wait_for_object(clouds.clone(), "third", "is refused its ports", |c| {
-        has_reason(c, "Stalled", "HostPortConflict")
-    })
-    .await;
+    let refused = wait_for_reason(&client, "five", "third", "Stalled", "HostPortConflict").await;
     let message = &condition(&refused, "SlavesReady").unwrap().message;
     let expected = ["cloud second", "5072-5072", "slaves.basePort"];
     assert!(expected.iter().all(|part| message.contains(part)), "{message}");
@@ -60,10 +66,7 @@ async fn no_two_clouds_get_the_same_host_ports() {
     let any_port = json!({"spec": {"slaves": {"basePort": null}}});
     merge_patch(&clouds, "third", any_port).await;
     wait_for_object(daemons.clone(), "third-slave-1", "appears", |_| true).await;
-    wait_for_object(clouds.clone(), "third", "goes on", |c| {
-        has_reason(c, "Stalled", "NotStalled")
-    })
-    .await;
+    wait_for_reason(&client, "five", "third", "Stalled", "NotStalled").await;
     // A new operator learns from the cluster which ports are taken. Those of a deleted cloud are, as long as its slaves are there:
     // nobody collects garbage here.
     clouds.delete("first", &DeleteParams::default()).await.unwrap();
@@ -92,29 +95,19 @@ async fn a_hostname_of_slaves_on_several_nodes_is_reported() {
         json!({"slaves": {"hostname": "here"}}),
     )
     .await;
-    let clouds = Api::<MesosCloud>::namespaced(client.clone(), "fifteen");
-    let daemons = Api::<DaemonSet>::namespaced(client, "fifteen");
+    let daemons = Api::<DaemonSet>::namespaced(client.clone(), "fifteen");
     wait_for_object(daemons.clone(), "blue-slave-0", "appears", |_| true).await;
     let run_on = async |nodes: i32| {
-        let status = json!({"status": {"currentNumberScheduled": nodes, "desiredNumberScheduled": nodes,
-            "numberMisscheduled": 0, "numberReady": 0, "observedGeneration": 1}});
-        daemons
-            .patch_status("blue-slave-0", &PatchParams::default(), &Patch::Merge(status))
-            .await
-            .unwrap();
+        let status = json!({"currentNumberScheduled": nodes, "desiredNumberScheduled": nodes,
+            "numberMisscheduled": 0, "numberReady": 0, "observedGeneration": 1});
+        patch_status(&daemons, "blue-slave-0", status).await;
     };
     run_on(2).await;
-    let cloud = wait_for_object(clouds.clone(), "blue", "reports the shared name", |c| {
-        has_reason(c, "Stalled", "InvalidSpec")
-    })
-    .await;
+    let cloud = wait_for_reason(&client, "fifteen", "blue", "Stalled", "InvalidSpec").await;
     let message = &condition(&cloud, "SlavesReady").unwrap().message;
     assert!(message.contains("slaves.hostname"), "{message}");
     run_on(1).await;
-    wait_for_object(clouds, "blue", "goes on", |c| {
-        has_reason(c, "Stalled", "NotStalled")
-    })
-    .await;
+    wait_for_reason(&client, "fifteen", "blue", "Stalled", "NotStalled").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -128,10 +121,7 @@ async fn an_invalid_override_is_reported_and_the_running_cloud_stays() {
 
     let invalid = json!({"spec": {"zookeeper": {"podOverrides": {"spec": {"containers": "none"}}}}});
     merge_patch(&clouds, "blue", invalid).await;
-    let cloud = wait_for_object(clouds.clone(), "blue", "reports what is wrong", |c| {
-        has_reason(c, "Stalled", "InvalidSpec")
-    })
-    .await;
+    let cloud = wait_for_reason(&client, "six", "blue", "Stalled", "InvalidSpec").await;
     let message = &condition(&cloud, "Stalled").unwrap().message;
     assert!(message.contains("spec.zookeeper.podOverrides"), "{message}");
     // All else is looked after.
@@ -153,10 +143,7 @@ async fn an_invalid_override_is_reported_and_the_running_cloud_stays() {
     let pod = json!({"containers": null, "priorityClassName": "system-node-critical"});
     let valid = json!({"spec": {"zookeeper": {"podOverrides": {"spec": pod}}}});
     merge_patch(&clouds, "blue", valid).await;
-    wait_for_object(clouds, "blue", "goes on", |c| {
-        has_reason(c, "Stalled", "NotStalled")
-    })
-    .await;
+    wait_for_reason(&client, "six", "blue", "Stalled", "NotStalled").await;
     wait_for_object(sets, "blue-zk", "has the override", |s| {
         let pod = s.spec.as_ref().and_then(|s| s.template.spec.as_ref());
         pod.is_some_and(|p| p.priority_class_name.as_deref() == Some("system-node-critical"))
@@ -180,11 +167,9 @@ async fn an_unreadable_cloud_is_reported_and_holds_up_no_other() {
         )
         .await
         .unwrap();
-    let later = json!({"apiVersion": "mesoscloud.io/v1alpha1", "kind": "MesosCloud",
-        "metadata": {"name": "later", "namespace": "seven"}, "spec": {"slaves": {"engine": "Later"}}});
+    let later = typed(declared_cloud("later", json!({"slaves": {"engine": "Later"}})));
     let resource = kube::api::ApiResource::erase::<MesosCloud>(&());
     let dynamic = Api::<kube::api::DynamicObject>::namespaced_with(client.clone(), "seven", &resource);
-    let later = serde_json::from_value(later).unwrap();
     // The API server applies a changed definition only after some moments.
     eventually("the changed definition applies", PATIENCE, async || {
         dynamic.create(&PostParams::default(), &later).await.ok()
@@ -196,10 +181,7 @@ async fn an_unreadable_cloud_is_reported_and_holds_up_no_other() {
         let _operator = Operator::start(client.clone(), "seven").await;
         create_and_wait(&client, "seven", sound, json!({})).await;
     }
-    let events = Api::<Event>::namespaced(client.clone(), "seven")
-        .list(&ListParams::default())
-        .await
-        .unwrap();
+    let events = list::<Event>(&client, "seven").await;
     let reasons: Vec<_> = events
         .iter()
         .filter(|e| e.regarding.as_ref().and_then(|r| r.name.as_deref()) == Some("later"))
@@ -227,11 +209,7 @@ async fn a_refused_object_holds_up_no_other_component() {
         .unwrap();
     let same_port = json!({"proxies": {"service": {"type": "NodePort", "nodePorts": {"mesos": 30050}}}});
     create_cloud(&client, &cloud("thirteen", "blue", same_port)).await;
-    let clouds = Api::<MesosCloud>::namespaced(client.clone(), "thirteen");
-    let cloud = wait_for_object(clouds, "blue", "reports the refusal", |c| {
-        has_reason(c, "Stalled", "ApplyFailed")
-    })
-    .await;
+    let cloud = wait_for_reason(&client, "thirteen", "blue", "Stalled", "ApplyFailed").await;
     let message = &condition(&cloud, "Stalled").unwrap().message;
     assert!(
         message.contains("Service blue-mesos-proxy") && message.contains("30050"),
@@ -310,15 +288,10 @@ async fn an_existing_foreign_object_is_not_taken_over() {
     let _operator = Operator::start(client.clone(), "eight").await;
     create_namespace(&client, "eight").await;
     let maps = Api::<ConfigMap>::namespaced(client.clone(), "eight");
-    let foreign: ConfigMap =
-        serde_json::from_value(json!({"metadata": {"name": "blue-zk"}, "data": {"theirs": "1"}})).unwrap();
+    let foreign: ConfigMap = typed(json!({"metadata": {"name": "blue-zk"}, "data": {"theirs": "1"}}));
     maps.create(&PostParams::default(), &foreign).await.unwrap();
     create_cloud(&client, &cloud("eight", "blue", json!({}))).await;
-    let clouds = Api::<MesosCloud>::namespaced(client.clone(), "eight");
-    let cloud = wait_for_object(clouds.clone(), "blue", "reports the conflict", |c| {
-        has_reason(c, "Stalled", "ApplyFailed")
-    })
-    .await;
+    let cloud = wait_for_reason(&client, "eight", "blue", "Stalled", "ApplyFailed").await;
     let message = &condition(&cloud, "Stalled").unwrap().message;
     assert!(message.contains("ConfigMap blue-zk exists"), "{message}");
     assert_eq!(maps.get("blue-zk").await.unwrap().data, foreign.data);

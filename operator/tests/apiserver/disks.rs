@@ -3,15 +3,17 @@
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::api::storage::v1::StorageClass;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::names::LEFT_OVER_ANNOTATION;
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_support::objects::{create_object, patch_object};
 use serde_json::json;
 
-use crate::conditions::condition;
-use crate::server::{ApiServer, Operator, cloud, create_namespace, merge_patch, wait_for_object};
+use crate::conditions::{condition, wait_for_reason};
+use crate::server::{
+    ApiServer, Operator, cloud, create_namespace, merge_patch, patch_status, wait_for_object,
+};
 use crate::{create_and_wait, create_cloud};
 
 /// Creates a claim with the labels of a component of the cloud `blue`, marked as left over or not.
@@ -98,11 +100,7 @@ async fn copies_of_disks_are_left_alone() {
 
 /// Waits until the cloud `blue` has or lacks a failure.
 async fn wait_until_stalled(client: &Client, ns: &str, reason: &str) -> String {
-    let clouds = Api::<MesosCloud>::namespaced(client.clone(), ns);
-    let cloud = wait_for_object(clouds, "blue", reason, |cloud| {
-        condition(cloud, "Stalled").is_some_and(|stalled| stalled.reason == reason)
-    })
-    .await;
+    let cloud = wait_for_reason(client, ns, "blue", "Stalled", reason).await;
     condition(&cloud, "Stalled").unwrap().message.clone()
 }
 
@@ -252,11 +250,7 @@ async fn disks_are_deleted_with_the_cloud_or_a_removed_member() {
 /// Sets what Kubernetes sets when it binds a claim to a volume of this class.
 async fn bind(claims: &Api<PersistentVolumeClaim>, name: &str, class: &str) {
     merge_patch(claims, name, json!({"spec": {"storageClassName": class}})).await;
-    let bound = Patch::Merge(json!({"status": {"phase": "Bound"}}));
-    claims
-        .patch_status(name, &PatchParams::default(), &bound)
-        .await
-        .unwrap();
+    patch_status(claims, name, json!({"phase": "Bound"})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -266,9 +260,8 @@ async fn disks_grow_if_their_class_allows_it() {
     for (class, can_expand) in [("growing", true), ("fixed", false)] {
         let class =
             json!({"metadata": {"name": class}, "provisioner": "none", "allowVolumeExpansion": can_expand});
-        let class: StorageClass = serde_json::from_value(class).unwrap();
-        let classes = Api::all(client.clone());
-        classes.create(&PostParams::default(), &class).await.unwrap();
+        let classes = Api::<StorageClass>::all(client.clone());
+        create_object(&classes, class).await.unwrap();
     }
     let _operator = Operator::start(client.clone(), ns).await;
     create_and_wait(&client, ns, "blue", json!({})).await;
@@ -287,11 +280,7 @@ async fn disks_grow_if_their_class_allows_it() {
     })
     .await;
     merge_patch(&clouds, "blue", json!({"spec": {"masters": larger}})).await;
-    let stalled = wait_for_object(clouds, "blue", "reports the disk", |c| {
-        condition(c, "Stalled").is_some_and(|c| c.reason == "VolumeExpansionUnsupported")
-    })
-    .await;
-    let message = &condition(&stalled, "Stalled").unwrap().message;
+    let message = wait_until_stalled(&client, ns, "VolumeExpansionUnsupported").await;
     assert!(
         message.contains("data-blue-master-0") && message.contains("fixed"),
         "{message}"

@@ -4,8 +4,6 @@ use std::time::Duration;
 
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::jiff::Timestamp;
-use kube::Api;
-use kube::api::ListParams;
 use mesoscloud_common::cloud::finding::Finding;
 use mesoscloud_common::cloud::reason;
 use mesoscloud_operator::controller::publish::publish;
@@ -14,7 +12,7 @@ use mesoscloud_operator::status::Report;
 use serde_json::json;
 
 use crate::create_cloud;
-use crate::server::{ApiServer, cloud, create_namespace};
+use crate::server::{ApiServer, cloud, create_namespace, list};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leaders_that_change_within_minutes_are_all_told() {
@@ -26,8 +24,7 @@ async fn leaders_that_change_within_minutes_are_all_told() {
         let note = format!("Mesos leader changed from {before} to {after}");
         publisher.publish(&blue, "LeaderChanged", false, note).await;
     }
-    let events = Api::<Event>::namespaced(client, "events-told");
-    let events = events.list(&ListParams::default()).await.unwrap();
+    let events = list::<Event>(&client, "events-told").await;
     let notes: Vec<_> = events.iter().filter_map(|event| event.note.as_deref()).collect();
     assert_eq!(notes.len(), 3, "{notes:?}");
 }
@@ -47,8 +44,7 @@ async fn a_pass_that_saw_an_old_status_tells_nothing_twice() {
     let before = publish(&client, &publisher, &seen, &report, first_pass).await;
     let after = publish(&client, &publisher, &seen, &report, second_pass).await;
     assert_eq!(after.unwrap(), before.unwrap());
-    let events = Api::<Event>::namespaced(client, "sixteen");
-    let events = events.list(&ListParams::default()).await.unwrap();
+    let events = list::<Event>(&client, "sixteen").await;
     let reasons: Vec<_> = events
         .iter()
         .filter_map(|event| event.reason.as_deref())

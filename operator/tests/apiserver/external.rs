@@ -12,22 +12,25 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
 use axum::{Json, Router};
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret, Service};
-use kube::api::{ListParams, Patch, PatchParams, PostParams};
-use kube::{Api, Client, ResourceExt};
+use kube::api::PostParams;
+use kube::{Api, ResourceExt};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_operator::apps;
 use mesoscloud_operator::runtime::events::Publisher;
 use mesoscloud_support::eventually;
-use mesoscloud_support::objects::{create_object, declared_app};
+use mesoscloud_support::objects::{create_object, declared_app, patch_object};
 use mesoscloud_support::zookeeper::ZooKeeper;
 use serde_json::{Value, json};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use zookeeper_client as zk;
 
-use crate::conditions::condition;
+use crate::conditions::{condition, wait_for_reason};
 use crate::create_cloud;
-use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merge_patch, wait_for_object};
+use crate::marathon_app::says;
+use crate::server::{
+    ApiServer, Operator, PATIENCE, cloud, create_namespace, list, merge_patch, wait_for_object,
+};
 
 /// `ann:open-sesame`, as HTTP has it.
 const LOGIN: &str = "Basic YW5uOm9wZW4tc2VzYW1l";
@@ -120,16 +123,6 @@ pub async fn create_node(
     created.unwrap();
 }
 
-/// Waits until a cloud's condition of this type has this reason. Returns the cloud.
-pub async fn wait_for_reason(client: &Client, ns: &str, name: &str, type_: &str, reason: &str) -> MesosCloud {
-    let clouds = Api::<MesosCloud>::namespaced(client.clone(), ns);
-    let what = format!("has {type_} with {reason}");
-    wait_for_object(clouds, name, &what, |cloud| {
-        condition(cloud, type_).is_some_and(|condition| condition.reason == reason)
-    })
-    .await
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_connected_to_until_it_is_allowed() {
     let (_server, client) = ApiServer::shared().await;
@@ -143,11 +136,7 @@ async fn nothing_is_connected_to_until_it_is_allowed() {
         let refused = wait_for_reason(&client, "closed", "blue", "Stalled", "ExternalNotAllowed").await;
         let message = &condition(&refused, "Stalled").unwrap().message;
         assert!(message.contains("externalNetworks"), "{message}");
-        let services = Api::<Service>::namespaced(client.clone(), "closed");
-        assert_eq!(
-            services.list(&ListParams::default()).await.unwrap().items.len(),
-            0
-        );
+        assert_eq!(list::<Service>(&client, "closed").await, []);
     }
     let _operator = Operator::start_with(client.clone(), "closed", "0.0.0.0/0").await;
     let refused = wait_for_reason(&client, "closed", "blue", "ZooKeeperReady", "AddressRefused").await;
@@ -232,23 +221,14 @@ async fn a_cloud_in_front_of_an_estate_has_proxies_and_its_apps_run_there() {
             "a ConfigMap has a password"
         );
     }
-    let all = ListParams::default();
-    let deployments = Api::<Deployment>::namespaced(client.clone(), "berlin");
-    let names: Vec<_> = deployments
-        .list(&all)
-        .await
-        .unwrap()
-        .iter()
-        .map(ResourceExt::name_any)
-        .collect();
+    let deployments = list::<Deployment>(&client, "berlin").await;
+    let names: Vec<_> = deployments.iter().map(ResourceExt::name_any).collect();
     assert_eq!(
         names,
         ["blue-marathon-proxy", "blue-mesos-proxy", "blue-zk-proxy"]
     );
-    let sets = Api::<StatefulSet>::namespaced(client.clone(), "berlin");
-    assert_eq!(sets.list(&all).await.unwrap().items.len(), 0);
-    let slaves = Api::<DaemonSet>::namespaced(client.clone(), "berlin");
-    assert_eq!(slaves.list(&all).await.unwrap().items.len(), 0);
+    assert_eq!(list::<StatefulSet>(&client, "berlin").await, []);
+    assert_eq!(list::<DaemonSet>(&client, "berlin").await, []);
 
     let declared = Api::<MarathonApp>::namespaced(client.clone(), "berlin");
     let declare = async |cloud: &str| {
@@ -272,16 +252,7 @@ async fn a_cloud_in_front_of_an_estate_has_proxies_and_its_apps_run_there() {
     let external = json!({"zookeeper": [ensemble], "credentialsSecret": "login"});
     create_cloud(&client, &cloud("berlin", "red", json!({"external": external}))).await;
     declare("red").await;
-    let claimed = wait_for_object(
-        declared.clone(),
-        "shop-red",
-        "reports that it comes too late",
-        |app| {
-            let mut conditions = app.status.iter().flat_map(|status| &status.conditions);
-            conditions.any(|condition| condition.reason == "AppClaimed")
-        },
-    )
-    .await;
+    let claimed = wait_for_object(declared.clone(), "shop-red", "comes too late", says("AppClaimed")).await;
     let conditions = json!(claimed.status.unwrap().conditions).to_string();
     assert!(
         conditions.contains("another MesosCloud in front of the same Mesos cluster"),
@@ -331,12 +302,8 @@ async fn a_cloud_in_front_of_an_estate_has_no_members_of_its_own() {
         ("blue", Value::Null),
         ("red", json!({"zookeeper": ["zk1.example.com:2181"]})),
     ] {
-        let patch = Patch::Merge(json!({"spec": {"external": external}}));
-        let error = api
-            .patch(name, &PatchParams::default(), &patch)
-            .await
-            .unwrap_err();
-        let error = error.to_string();
+        let refused = patch_object(&api, name, json!({"spec": {"external": external}})).await;
+        let error = refused.unwrap_err().to_string();
         assert!(
             error.contains("can be neither added to a cloud nor removed"),
             "{name}: {error}"

@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use zookeeper_client as zk;
 
-use crate::conditions::condition;
+use crate::conditions::{condition, wait_for_reason};
 use crate::create_cloud;
-use crate::external::{create_node, lead, own_address, wait_for_reason};
+use crate::external::{create_node, lead, own_address};
 use crate::marathon_app::says;
 use crate::server::{ApiServer, Operator, PATIENCE, cloud, create_namespace, merge_patch, wait_for_object};
 
@@ -129,14 +129,8 @@ async fn no_app_is_sent_to_a_new_framework_until_the_tasks_of_the_former_have_en
         message.contains("kubectl mesos restore -n lost -c blue") && message.contains("frameworkId=first"),
         "{message}"
     );
-    let alerts = async || {
-        operator
-            .metrics
-            .text()
-            .contains(r#"cloud_state_lost{namespace="lost",name="blue"} 1"#)
-            .then_some(())
-    };
-    eventually("the metric tells it", PATIENCE, alerts).await;
+    let metric = r#"cloud_state_lost{namespace="lost",name="blue"} 1"#;
+    operator.wait_for_metric(metric).await;
     assert_eq!(cluster.lock().unwrap().running, ["first"]);
 
     cluster.lock().unwrap().running.clear();

@@ -5,6 +5,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Api, Client, Config, Resource as _};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
+use mesoscloud_support::objects::{declared_app, declared_cloud};
 use serde_json::{Value, json};
 
 use crate::create_cloud;
@@ -129,10 +130,7 @@ async fn of_large_clouds() {
     let (numbers, fewer) = (numbers(), format!("[{}0]", "0,".repeat(40_000)));
     let long = (0..4).map(|n| (format!("a{n}"), &numbers));
     for (name, numbers) in long.chain([("told".to_owned(), &fewer)]) {
-        let object = json!({
-            "apiVersion": MesosCloud::api_version(&()), "kind": "MesosCloud", "metadata": {"name": name},
-            "spec": {"zookeeper": {"podOverrides": {"x": "LONG"}}},
-        });
+        let object = declared_cloud(&name, json!({"zookeeper": {"podOverrides": {"x": "LONG"}}}));
         let path = format!("/apis/mesoscloud.io/v1alpha1/namespaces/{ns}/mesosclouds");
         create(&client, &path, &object, numbers).await;
     }
@@ -162,10 +160,8 @@ async fn of_large_apps() {
         .map(|n| (format!("a{n}"), numbers.as_str()))
         .chain([("small".to_owned(), "0")])
     {
-        let object = json!({
-            "apiVersion": MarathonApp::api_version(&()), "kind": "MarathonApp", "metadata": {"name": name},
-            "spec": {"cloudRef": {"name": "blue"}, "app": {"id": format!("/{name}"), "cmd": "sleep 1", "x": "LONG"}},
-        });
+        let app = json!({"id": format!("/{name}"), "cmd": "sleep 1", "x": "LONG"});
+        let object = declared_app(&name, "blue", app);
         let path = format!("/apis/mesoscloud.io/v1alpha1/namespaces/{ns}/marathonapps");
         create(&client, &path, &object, long).await;
     }

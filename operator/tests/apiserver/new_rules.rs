@@ -2,10 +2,10 @@
 
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams};
 use kube::{Api, Client};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
-use mesoscloud_support::objects::{declared_app, patch_object};
+use mesoscloud_support::objects::{create_object, declared_app, patch_object, typed};
 use serde_json::{Value, json};
 
 use crate::marathon_app::says;
@@ -16,21 +16,21 @@ use crate::{create_cloud, eventually};
 
 const NAMESPACE: &str = "stored-before";
 
-/// The definition as an earlier release without any rules would have it.
-fn without_rules(definition: &CustomResourceDefinition) -> CustomResourceDefinition {
-    fn remove(schema: &mut Value) {
+/// The definition as an earlier release without these kinds of rules would have it.
+pub fn without_rules(definition: &CustomResourceDefinition, kinds: &[&str]) -> CustomResourceDefinition {
+    fn remove(schema: &mut Value, kinds: &[&str]) {
         match schema {
             Value::Object(fields) => {
-                fields.remove("x-kubernetes-validations");
-                fields.values_mut().for_each(remove);
+                fields.retain(|name, _| !kinds.contains(&name.as_str()));
+                fields.values_mut().for_each(|field| remove(field, kinds));
             }
-            Value::Array(items) => items.iter_mut().for_each(remove),
+            Value::Array(items) => items.iter_mut().for_each(|item| remove(item, kinds)),
             _ => {}
         }
     }
     let mut definition = json!(definition);
-    remove(&mut definition);
-    serde_json::from_value(definition).unwrap()
+    remove(&mut definition, kinds);
+    typed(definition)
 }
 
 /// Whether the API server checks only what has changed when a status is written (kubernetes/kubernetes#129506).
@@ -58,26 +58,21 @@ pub async fn wait_for_refused_status(client: &Client, namespace: &str, name: &st
     eventually(&format!("{name} has a warning"), PATIENCE, find).await
 }
 
-fn app(name: &str, app: Value) -> MarathonApp {
-    serde_json::from_value(declared_app(name, "blue", app)).unwrap()
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn the_status_of_what_new_rules_refuse_is_written() {
     let server = ApiServer::start_empty();
     let client = server.client().await;
     let definitions = [mesoscloud_crds::definition(), mesoscloud_crds::app_definition()];
     for definition in &definitions {
-        install(&client, &without_rules(definition)).await;
+        install(&client, &without_rules(definition, &["x-kubernetes-validations"])).await;
     }
     create_namespace(&client, NAMESPACE).await;
     let apps = Api::<MarathonApp>::namespaced(client.clone(), NAMESPACE);
     let group = json!({"id": "/shop", "apps": [{"id": "web", "cmd": "sleep 1"}]});
-    for app in [
-        app("group", group.clone()),
-        app("web", json!({"id": "/web", "cmd": "sleep 1"})),
-    ] {
-        apps.create(&PostParams::default(), &app).await.unwrap();
+    let web = json!({"id": "/web", "cmd": "sleep 1"});
+    for (name, app) in [("group", &group), ("web", &web)] {
+        let app = declared_app(name, "blue", app);
+        create_object(&apps, app).await.unwrap();
     }
     let derived = json!({"marathon": {"env": [{"name": "LIBPROCESS_IP", "value": "10.0.0.1"}]}});
     create_cloud(&client, &cloud(NAMESPACE, "blue", derived)).await;
@@ -85,9 +80,7 @@ async fn the_status_of_what_new_rules_refuse_is_written() {
         install(&client, definition).await;
     }
     eventually("today's rules apply", PATIENCE, async || {
-        let again = apps
-            .create(&PostParams::default(), &app("again", group.clone()))
-            .await;
+        let again = create_object(&apps, declared_app("again", "blue", &group)).await;
         apps.delete("again", &DeleteParams::default()).await.ok();
         again.err()
     })
@@ -120,8 +113,7 @@ async fn the_status_of_what_new_rules_refuse_is_written() {
         json!([{"rule": "self.metadata.name != 'group'"}]);
     install(&client, &serde_json::from_value(refusing).unwrap()).await;
     eventually("no change of the group is accepted", PATIENCE, async || {
-        let label = Patch::Merge(json!({"metadata": {"labels": {"a": "b"}}}));
-        let labelled = apps.patch("group", &PatchParams::default(), &label).await;
+        let labelled = patch_object(&apps, "group", json!({"metadata": {"labels": {"a": "b"}}})).await;
         patch_object(&apps, "group", json!({"metadata": {"labels": null}}))
             .await
             .ok();

@@ -17,7 +17,9 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::conditions::condition;
-use crate::server::{ApiServer, Operator, cloud, create_namespace, merge_patch, wait_for_object};
+use crate::server::{
+    ApiServer, Operator, cloud, create_namespace, merge_patch, patch_status, wait_for_object,
+};
 use crate::{create_and_wait, create_cloud};
 
 /// Calls an async function for each kind of object that the operator creates.
@@ -36,7 +38,7 @@ macro_rules! for_each_kind {
     };
 }
 
-trait Object:
+pub trait Object:
     Resource<DynamicType = (), Scope = NamespaceResourceScope>
     + Clone
     + std::fmt::Debug
@@ -229,11 +231,8 @@ async fn a_service_whose_address_no_longer_exists_gets_another() {
     create_cloud(&client, &cloud("readdressed", "blue", json!({}))).await;
     let endpoint =
         json!({"name": "blue-master-0", "component": "master", "address": "192.0.2.7", "port": 5050});
-    let status = Patch::Merge(json!({"status": {"endpoints": [endpoint]}}));
-    Api::<MesosCloud>::namespaced(client.clone(), "readdressed")
-        .patch_status("blue", &PatchParams::default(), &status)
-        .await
-        .unwrap();
+    let clouds = Api::<MesosCloud>::namespaced(client.clone(), "readdressed");
+    patch_status(&clouds, "blue", json!({"endpoints": [endpoint]})).await;
     let _operator = Operator::start(client.clone(), "readdressed").await;
     let services = Api::<Service>::namespaced(client, "readdressed");
     wait_for_object(services, "blue-master-0", "exists", |_| true).await;

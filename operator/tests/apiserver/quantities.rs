@@ -1,12 +1,12 @@
 //! The rule for `resources` refuses exactly the values that Kubernetes cannot read as quantities, with a sentence.
 
-use kube::api::{DynamicObject, PostParams};
+use kube::api::DynamicObject;
 use kube::{Client, Error};
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 
-use crate::server::{ApiServer, api, create_namespace};
+use crate::server::{ApiServer, DRY_RUN, api, create_namespace};
 
 const NAMESPACE: &str = "quantities";
 const BLOCKS: [&str; 5] = ["zookeeper", "masters", "marathon", "slaves", "proxies"];
@@ -86,9 +86,5 @@ async fn create(client: &Client, version: &str, kind: &str, spec: &Value) -> Res
     let metadata = json!({"name": "blue", "namespace": NAMESPACE});
     let object = json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec});
     let object: DynamicObject = serde_json::from_value(object).unwrap();
-    let dry_run = PostParams {
-        dry_run: true,
-        ..PostParams::default()
-    };
-    api(client, &object).create(&dry_run, &object).await.map(drop)
+    api(client, &object).create(&DRY_RUN, &object).await.map(drop)
 }

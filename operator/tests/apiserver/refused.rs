@@ -2,16 +2,18 @@
 
 use k8s_openapi::api::apps::v1::{DaemonSet, StatefulSet};
 use kube::Api;
-use kube::api::{Patch, PatchParams, PostParams};
+use kube::api::{Patch, PatchParams};
 use mesoscloud_crds::MesosCloud;
 use mesoscloud_support::eventually;
+use mesoscloud_support::objects::{create_object, declared_cloud};
 use serde_json::{Value, json};
 
-use crate::conditions::condition;
+use crate::conditions::{condition, wait_for_reason};
 use crate::create_cloud;
-use crate::new_rules::{wait_for_refused_status, writes_status_of_invalid_objects};
+use crate::new_rules::{wait_for_refused_status, without_rules, writes_status_of_invalid_objects};
 use crate::server::{
-    ApiServer, Operator, PATIENCE, cloud, create_namespace, install, merge_patch, wait_for_object,
+    ApiServer, DRY_RUN, Operator, PATIENCE, cloud, create_namespace, install, merge_patch, patch_status,
+    wait_for_object,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -224,19 +226,13 @@ async fn a_bad_value_is_refused_with_an_explanation() {
         ),
     ];
     for (spec, explanation) in table {
-        let error = api
-            .create(&PostParams::default(), &cloud("three", "blue", spec.clone()))
-            .await
-            .unwrap_err()
-            .to_string();
+        let refused = create_object(&api, declared_cloud("blue", &spec)).await;
+        let error = refused.unwrap_err().to_string();
         assert!(error.contains(explanation), "{spec}: {error}");
     }
     for name in ["1st", "a".repeat(41).as_str(), "dotted.name"] {
-        let error = api
-            .create(&PostParams::default(), &cloud("three", name, json!({})))
-            .await
-            .unwrap_err()
-            .to_string();
+        let refused = create_object(&api, declared_cloud(name, json!({}))).await;
+        let error = refused.unwrap_err().to_string();
         assert!(
             error.contains("metadata.name must start with a letter"),
             "{name}: {error}"
@@ -347,8 +343,7 @@ async fn only_a_cloud_that_was_taken_over_can_return_to_the_original() {
     let (params, back) = (PatchParams::default(), Patch::Merge(line(json!(null))));
     let error = api.patch("blue", &params, &back).await.unwrap_err().to_string();
     assert!(error.contains("has never had this cloud's apps"), "{error}");
-    let status = Patch::Merge(json!({"status": {"takeover": "Completed"}}));
-    api.patch_status("blue", &params, &status).await.unwrap();
+    patch_status(&api, "blue", json!({"takeover": "Completed"})).await;
     assert!(
         !api.patch("blue", &params, &back)
             .await
@@ -365,31 +360,28 @@ async fn a_stored_cloud_that_would_be_refused_today_still_works() {
     let server = ApiServer::start().await;
     let client = server.client().await;
     create_namespace(&client, "old").await;
-    let earlier = without_rules(serde_json::to_value(mesoscloud_crds::definition()).unwrap());
+    let rules = [
+        "x-kubernetes-validations",
+        "x-kubernetes-list-type",
+        "x-kubernetes-list-map-keys",
+    ];
     let twice = json!([{"name": "A", "value": "1"}, {"name": "A", "value": "2"}]);
     let spec = json!({
         "masters": {"env": [{"name": "MESOS_QUORUM", "value": "1"}]},
         "marathon": {"env": twice},
         "slaves": {"basePort": 5051, "taskPorts": {"begin": 20000, "end": 32000}},
     });
-    install(&client, &serde_json::from_value(earlier).unwrap()).await;
+    install(&client, &without_rules(&mesoscloud_crds::definition(), &rules)).await;
     let clouds = Api::<MesosCloud>::namespaced(client.clone(), "old");
     // The API server applies a changed definition only after some moments.
     eventually("the earlier rules apply", PATIENCE, async || {
-        clouds
-            .create(&PostParams::default(), &cloud("old", "blue", spec.clone()))
-            .await
-            .ok()
+        create_object(&clouds, declared_cloud("blue", &spec)).await.ok()
     })
     .await;
     install(&client, &mesoscloud_crds::definition()).await;
     eventually("today's rules apply", PATIENCE, async || {
-        let dry_run = PostParams {
-            dry_run: true,
-            ..PostParams::default()
-        };
         clouds
-            .create(&dry_run, &cloud("old", "red", spec.clone()))
+            .create(&DRY_RUN, &cloud("old", "red", spec.clone()))
             .await
             .err()
     })
@@ -409,27 +401,7 @@ async fn a_stored_cloud_that_would_be_refused_today_still_works() {
         assert!(warning.contains("MESOS_QUORUM"), "{warning}");
         return;
     }
-    let told = wait_for_object(clouds, "blue", "reports the variable", |cloud| {
-        condition(cloud, "Stalled").is_some_and(|c| c.reason == "InvalidSpec")
-    })
-    .await;
+    let told = wait_for_reason(&client, "old", "blue", "Stalled", "InvalidSpec").await;
     let message = &condition(&told, "MastersReady").unwrap().message;
     assert!(message.contains("MESOS_QUORUM"), "{message}");
-}
-
-/// A schema as it would be if nobody had written rules, nor the keys of lists, into it.
-fn without_rules(schema: Value) -> Value {
-    match schema {
-        Value::Object(fields) => {
-            let is_rule = |name: &str| {
-                name == "x-kubernetes-validations"
-                    || name == "x-kubernetes-list-type"
-                    || name == "x-kubernetes-list-map-keys"
-            };
-            let fields = fields.into_iter().filter(|(name, _)| !is_rule(name));
-            fields.map(|(name, field)| (name, without_rules(field))).collect()
-        }
-        Value::Array(items) => items.into_iter().map(without_rules).collect(),
-        other => other,
-    }
 }

@@ -1,18 +1,15 @@
 //! Only slaves need a privileged namespace: every other pod of a cloud meets the Pod Security Standard `restricted`.
 //! The operator's own pods run in a namespace that enforces it (charts/namespace.yaml).
 
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
-use kube::api::{ListParams, PostParams};
-use kube::{Api, Client, Resource};
+use kube::{Api, Client};
 use mesoscloud_support::objects::create_object;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::create_and_wait;
-use crate::server::{ApiServer, Operator};
+use crate::objects::Object;
+use crate::server::{ApiServer, DRY_RUN, Operator, list};
 
 const NAMESPACE: &str = "restricted";
 
@@ -32,26 +29,14 @@ fn pod_of(workload: &Value) -> Pod {
 }
 
 /// Asks the API server whether it admits the pods of the workloads of this kind. Returns the refusals.
-async fn refusals<K>(client: &Client, count: usize) -> Vec<String>
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
-        + Clone
-        + std::fmt::Debug
-        + DeserializeOwned
-        + Serialize,
-{
-    let workloads = Api::<K>::namespaced(client.clone(), "seventeen");
-    let workloads = workloads.list(&ListParams::default()).await.unwrap();
-    assert_eq!(workloads.items.len(), count);
+async fn refusals<K: Object>(client: &Client, count: usize) -> Vec<String> {
+    let workloads = list::<K>(client, "seventeen").await;
+    assert_eq!(workloads.len(), count);
     let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);
-    let dry_run = PostParams {
-        dry_run: true,
-        ..PostParams::default()
-    };
     let mut refusals = Vec::new();
     for workload in workloads {
         let pod = pod_of(&serde_json::to_value(workload).unwrap());
-        let refusal = pods.create(&dry_run, &pod).await.err();
+        let refusal = pods.create(&DRY_RUN, &pod).await.err();
         refusals.extend(refusal.map(|refusal| refusal.to_string()));
     }
     refusals

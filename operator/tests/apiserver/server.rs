@@ -1,12 +1,15 @@
 //! A real API server without kubelets, an operator that runs against it, and helpers to work with both.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{DynamicObject, Patch, PatchParams};
+use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
+use k8s_openapi::api::core::v1::{Namespace, PodTemplateSpec};
+use kube::api::{DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use mesoscloud_common::reach::Networks;
 use mesoscloud_crds::MesosCloud;
@@ -18,7 +21,7 @@ use mesoscloud_operator::runtime::metrics::Metrics;
 use mesoscloud_operator::{apps, controller};
 pub use mesoscloud_support::api_server::{ApiServer, api, install, manifest_objects};
 use mesoscloud_support::objects::patch_object;
-use mesoscloud_support::wait;
+use mesoscloud_support::{eventually, wait};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -26,6 +29,11 @@ use tokio::sync::oneshot;
 
 /// Longest wait for anything. On a busy machine, the API server needs most of a minute for the largest objects.
 pub const PATIENCE: Duration = Duration::from_secs(120);
+
+pub const DRY_RUN: PostParams = PostParams {
+    dry_run: true,
+    field_manager: None,
+};
 
 /// A running operator. It ends when this is dropped.
 pub struct Operator {
@@ -72,6 +80,12 @@ impl Operator {
             estates,
             metrics,
         }
+    }
+
+    /// Waits until its metrics contain this text.
+    pub async fn wait_for_metric(&self, text: &str) {
+        let find = async || self.metrics.text().contains(text).then_some(());
+        eventually(&format!("the metrics have {text}"), PATIENCE, find).await;
     }
 }
 
@@ -124,6 +138,30 @@ where
     K: Clone + Debug + DeserializeOwned,
 {
     patch_object(api, name, fields).await.unwrap();
+}
+
+/// Changes these fields of an object's status.
+pub async fn patch_status<K: DeserializeOwned>(api: &Api<K>, name: &str, fields: Value) {
+    let (params, patch) = (PatchParams::default(), Patch::Merge(json!({"status": fields})));
+    api.patch_status(name, &params, &patch).await.unwrap();
+}
+
+/// The objects of one kind in a namespace.
+pub async fn list<K>(client: &Client, namespace: &str) -> Vec<K>
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
+{
+    let api = Api::<K>::namespaced(client.clone(), namespace);
+    api.list(&ListParams::default()).await.unwrap().items
+}
+
+/// The pod templates of a namespace's StatefulSets and Deployments, by name.
+pub async fn pod_templates(client: &Client, namespace: &str) -> BTreeMap<String, PodTemplateSpec> {
+    let sets = list::<StatefulSet>(client, namespace).await.into_iter();
+    let proxies = list::<Deployment>(client, namespace).await.into_iter();
+    sets.map(|set| (set.name_any(), set.spec.unwrap().template))
+        .chain(proxies.map(|proxy| (proxy.name_any(), proxy.spec.unwrap().template)))
+        .collect()
 }
 
 /// Watches the object of this name until `condition` holds, and returns the object. `what` describes the condition.

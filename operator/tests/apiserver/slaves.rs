@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use k8s_openapi::api::apps::v1::DaemonSet;
-use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_common::cloud::names::HOST_PORTS_ANNOTATION;
 use mesoscloud_crds::MesosCloud;
+use mesoscloud_support::objects::create_object;
 use serde_json::{Value, json};
 
-use crate::server::{ApiServer, Operator, cloud, create_namespace, merge_patch, wait_for_object};
+use crate::server::{
+    ApiServer, Operator, cloud, create_namespace, merge_patch, patch_status, wait_for_object,
+};
 use crate::{create_and_wait, create_cloud};
 
 /// The DaemonSets of a namespace.
@@ -19,11 +21,9 @@ fn daemon_sets(client: &Client, namespace: &str) -> Api<DaemonSet> {
 
 /// Kubernetes tells on how many nodes a DaemonSet runs; here the test does.
 async fn run_on(sets: &Api<DaemonSet>, name: &str, nodes: i32) {
-    let status = json!({"status": {"currentNumberScheduled": nodes, "desiredNumberScheduled": nodes,
-        "updatedNumberScheduled": nodes, "numberMisscheduled": 0, "numberReady": nodes, "observedGeneration": 1}});
-    sets.patch_status(name, &PatchParams::default(), &Patch::Merge(status))
-        .await
-        .unwrap();
+    let status = json!({"currentNumberScheduled": nodes, "desiredNumberScheduled": nodes,
+        "updatedNumberScheduled": nodes, "numberMisscheduled": 0, "numberReady": nodes, "observedGeneration": 1});
+    patch_status(sets, name, status).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,8 +36,7 @@ async fn a_copy_of_a_slaves_daemon_set_is_no_slave() {
     // As a backup restores it under another name.
     let mut copy = json!(original);
     copy["metadata"] = json!({"name": "blue-slave-0-restored", "labels": original.labels(), "annotations": original.annotations()});
-    let copy: DaemonSet = serde_json::from_value(copy).unwrap();
-    sets.create(&PostParams::default(), &copy).await.unwrap();
+    create_object(&sets, copy).await.unwrap();
     run_on(&sets, "blue-slave-0-restored", 3).await;
     run_on(&sets, "blue-slave-0", 2).await;
     let clouds = Api::<MesosCloud>::namespaced(client.clone(), "copied");
@@ -76,18 +75,17 @@ async fn clouds_that_begin_together_get_different_ports() {
 }
 
 /// A DaemonSet as any user can write it. Pod Security refuses its pods.
-fn greedy(name: &str, owner: Value) -> DaemonSet {
+fn greedy(name: &str) -> Value {
     let labels = json!({
         "app.kubernetes.io/managed-by": "mesoscloud-operator", "app.kubernetes.io/instance": "red",
         "app.kubernetes.io/component": "slave",
     });
     let pod = json!({"hostNetwork": true, "containers": [{"name": "slave", "image": "none"}]});
-    let set = json!({
-        "metadata": {"name": name, "labels": labels, "ownerReferences": owner,
+    json!({
+        "metadata": {"name": name, "labels": labels, "ownerReferences": [],
             "annotations": {HOST_PORTS_ANNOTATION: "1 1024-65535"}},
         "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod}},
-    });
-    serde_json::from_value(set).unwrap()
+    })
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -95,9 +93,7 @@ async fn nobody_takes_ports_of_the_nodes_by_what_they_write() {
     let (_server, client) = ApiServer::shared().await;
     create_namespace(&client, "greedy").await;
     let sets = daemon_sets(&client, "greedy");
-    sets.create(&PostParams::default(), &greedy("red-slave-0", json!([])))
-        .await
-        .unwrap();
+    create_object(&sets, greedy("red-slave-0")).await.unwrap();
     let operator = Operator::start(client.clone(), "greedy").await;
     create_and_wait(&client, "greedy", "blue", json!({})).await;
     assert_eq!(ports(&client, "greedy", "blue").await, "5051 29000-29999");

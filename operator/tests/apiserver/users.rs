@@ -6,10 +6,10 @@ use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use mesoscloud_crds::{MarathonApp, MesosCloud};
 use mesoscloud_support::eventually;
-use mesoscloud_support::objects::declared_app;
+use mesoscloud_support::objects::{create_object, declared_app, patch_object};
 use serde_json::{Value, json};
 
-use crate::server::{ApiServer, PATIENCE, apply, cloud, create_namespace, manifest_objects};
+use crate::server::{ApiServer, DRY_RUN, PATIENCE, apply, cloud, create_namespace, manifest_objects};
 
 const MANIFEST: &str = include_str!("../../../manifests/operator/operator.yaml");
 /// Of these, the objects that are about users.
@@ -24,16 +24,13 @@ async fn only_those_who_may_create_pods_may_create_clouds() {
     // Gives a user these ClusterRoles, and returns how this user reaches clouds.
     let create_user = async |name: &str, roles: &[&str]| {
         for role in roles {
-            let binding: ClusterRoleBinding = serde_json::from_value(json!({
+            let binding = json!({
                 "metadata": {"name": format!("{name}-{}", role.replace(':', "-"))},
                 "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role},
                 "subjects": [{"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": name}],
-            }))
-            .unwrap();
-            Api::all(admin.clone())
-                .create(&PostParams::default(), &binding)
-                .await
-                .unwrap();
+            });
+            let bindings = Api::<ClusterRoleBinding>::all(admin.clone());
+            create_object(&bindings, binding).await.unwrap();
         }
         let mut config = server.config().await;
         config.auth_info.impersonate = Some(name.to_owned());
@@ -44,21 +41,16 @@ async fn only_those_who_may_create_pods_may_create_clouds() {
     let limited = create_user("limited", &["mesoscloud-edit"]).await;
 
     let new = cloud("estate", "blue", json!({}));
-    let dry_run = PostParams {
-        dry_run: true,
-        ..PostParams::default()
-    };
     // The API server enforces a new policy only after some moments, and does not report when.
     let refusal = eventually("the policy refuses a cloud", PATIENCE, async || {
-        limited.create(&dry_run, &new).await.err()
+        limited.create(&DRY_RUN, &new).await.err()
     });
     let refusal = refusal.await.to_string();
     assert!(refusal.contains(REFUSAL), "{refusal}");
 
     editor.create(&PostParams::default(), &new).await.unwrap();
-    let change = async |clouds: &Api<MesosCloud>, patch| {
-        let (params, patch) = (PatchParams::default(), Patch::Merge(patch));
-        let changed = clouds.patch("blue", &params, &patch).await;
+    let change = async |clouds: &Api<MesosCloud>, patch: Value| {
+        let changed = patch_object(clouds, "blue", patch).await;
         changed.map(drop).map_err(|error| error.to_string())
     };
     let images = json!({"spec": {"slaves": {"image": "elsewhere/mesos-slave:1"}}});

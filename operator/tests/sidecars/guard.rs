@@ -12,7 +12,7 @@ use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 use zookeeper_client as zk;
 
-use crate::{PATIENCE, eventually, send_signal};
+use crate::{PATIENCE, create_folder, create_sequential, eventually, send_signal};
 
 /// Address of the pod. Each test with a Marathon needs its own, because a Marathon and its guard listen at fixed ports.
 const IP: &str = "127.0.0.91";
@@ -60,15 +60,8 @@ fn start_marathon_guard(ip: &str, ensemble: &str) -> Child {
 async fn start_zookeeper() -> (ZooKeeper, zk::Client) {
     let zookeeper = ZooKeeper::start().await;
     let client = zookeeper.client().await;
-    create_folders(&client).await;
+    create_folder(&client, "/marathon/leader").await;
     (zookeeper, client)
-}
-
-async fn create_folders(client: &zk::Client) {
-    let persistent = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
-    for folder in ["/marathon", "/marathon/leader"] {
-        client.create(folder, b"", &persistent).await.unwrap();
-    }
 }
 
 /// Adds the candidacy of a Marathon up to 1.2 on this host.
@@ -77,12 +70,7 @@ async fn add_candidate(session: &zk::Client, host: &str) {
 }
 
 async fn create_candidate(session: &zk::Client, prefix: &str, host: &str) {
-    let candidate = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
-    let (prefix, data) = (format!("/marathon/{prefix}"), format!("{host}:8080"));
-    session
-        .create(&prefix, data.as_bytes(), &candidate)
-        .await
-        .unwrap();
+    create_sequential(session, &format!("/marathon/{prefix}"), &format!("{host}:8080")).await;
 }
 
 async fn candidates(client: &zk::Client) -> Vec<String> {
@@ -141,11 +129,7 @@ async fn a_guard_withdraws_the_candidacy_of_a_newer_marathon() {
     let neighbour = TcpListener::bind((IP, 8080)).await.unwrap();
     let guard = start_marathon_guard(IP, &format!("127.0.0.1:{}", zookeeper.port));
     let connection = connection_of_guard(&neighbour).await;
-    let persistent = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
-    client
-        .create(&format!("/marathon/{FOLDER}"), b"", &persistent)
-        .await
-        .unwrap();
+    create_folder(&client, &format!("/marathon/{FOLDER}")).await;
     // The first in the order of their names is not the first in the order of their numbers.
     let latch = |digit: &str| format!("_c_{}-latch-", digit.repeat(36));
     for (digit, host) in [("f", "its.neighbour"), ("0", "somebody.else")] {
@@ -210,10 +194,7 @@ async fn a_dead_masters_replica_is_not_announced_even_without_a_quorum() {
     const IP: &str = "127.0.0.94";
     let zookeeper = ZooKeeper::start().await;
     let client = zookeeper.client().await;
-    let persistent = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
-    for folder in ["/mesos", "/mesos/log_replicas"] {
-        client.create(folder, b"", &persistent).await.unwrap();
-    }
+    create_folder(&client, "/mesos/log_replicas").await;
     let ephemeral = zk::CreateMode::Ephemeral.with_acls(zk::Acls::anyone_all());
     let address = format!(r#"{{"address": {{"ip": "{IP}", "port": 5050}}}}"#);
     for (node, content) in [
@@ -276,7 +257,7 @@ async fn a_guard_withdraws_nothing_of_others_after_zookeeper_has_lost_its_data()
     drop((neighbour, connection));
     zookeeper.start_again().await;
     let client = zookeeper.client().await;
-    create_folders(&client).await;
+    create_folder(&client, "/marathon/leader").await;
     add_candidate(&client, "somebody.else").await;
     // The guard connects again within a second.
     sleep(Duration::from_secs(5)).await;

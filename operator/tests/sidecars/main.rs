@@ -27,6 +27,7 @@ use std::time::Duration;
 
 use mesoscloud_support::{eventually, free_port};
 use rustix::process::{Pid, Signal, kill_process};
+use zookeeper_client as zk;
 
 /// Longest wait for anything that a busy machine may delay.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -34,4 +35,17 @@ const PATIENCE: Duration = Duration::from_secs(20);
 fn send_signal(process_id: u32, signal: Signal) {
     let pid = Pid::from_raw(process_id.try_into().unwrap()).unwrap();
     kill_process(pid, signal).unwrap();
+}
+
+/// Creates a persistent node in ZooKeeper, and its parents.
+async fn create_folder(client: &zk::Client, path: &str) {
+    let options = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
+    client.mkdir(path, &options).await.unwrap();
+}
+
+/// Creates an ephemeral sequential node in ZooKeeper, and returns its number.
+async fn create_sequential(client: &zk::Client, prefix: &str, data: &str) -> i64 {
+    let options = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
+    let created = client.create(prefix, data.as_bytes(), &options).await;
+    created.unwrap().1.into_i64()
 }

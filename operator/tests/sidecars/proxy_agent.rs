@@ -172,10 +172,7 @@ async fn a_refused_configuration_changes_nothing() {
     let mut broken = lab.settings(&servers[..2], Some(0));
     broken.cfg.push_str("    nonsense\n");
     lab.write_settings(broken.clone());
-    lab.wait_until("the refusal is reported", async |lab| {
-        lab.status.metrics().contains("settings_refused 1\n")
-    })
-    .await;
+    lab.wait_for_metric("settings_refused 1\n").await;
     let (ready, text) = lab.status.ready();
     assert!(ready && text.contains("unknown keyword 'nonsense'"), "{text}");
     lab.wait_until("the last accepted file is back", async |lab| {
@@ -199,10 +196,7 @@ async fn a_refused_configuration_changes_nothing() {
     lab.start_agent();
     lab.start_haproxy().await;
     lab.wait_until_served_by("master-1").await;
-    lab.wait_until("the refusal is reported again", async |lab| {
-        lab.status.metrics().contains("settings_refused 1\n")
-    })
-    .await;
+    lab.wait_for_metric("settings_refused 1\n").await;
     // The operator writes a valid configuration.
     lab.write_settings(lab.settings(&servers[1..], Some(1)));
     lab.wait_until("the valid configuration is loaded", async |lab| {

@@ -48,8 +48,7 @@ async fn an_event_stream_survives_silence_and_ends_when_its_marathon_is_deposed(
             lab.report_leader(Some(new));
         }
         let deposed = Instant::now();
-        let ended = timeout(PATIENCE, stream.read_u8()).await;
-        assert!(ended.expect("the stream of a deposed Marathon ends").is_err());
+        assert_ends(&mut stream).await;
         println!(
             "deposed → stream ended (reported: {is_reported}): {:?}",
             deposed.elapsed()
@@ -78,10 +77,8 @@ async fn the_event_stream_of_a_slow_leader_stays_open_until_another_one_leads() 
         let command = format!("enable health marathon-leader/{}", fake.server.name);
         assert_eq!(lab.run_command(&command).await.unwrap().trim(), "");
     }
-    lab.wait_until("the connections of its checks time out", async |lab| {
-        !lab.is_up("marathon-0").await
-    })
-    .await;
+    // The connections of its checks time out.
+    lab.wait_until_down("marathon-0").await;
     // The agent looks at the servers every second.
     let ended = timeout(Duration::from_millis(2500), stream.read_u8()).await;
     assert!(ended.is_err(), "the stream was closed: {ended:?}");
@@ -127,8 +124,7 @@ async fn a_reload_soon_ends_event_streams() {
         .push(Fake::start(Kind::Marathon, 2, Role::Standby).await);
     lab.report_leader(Some(0));
     // The old worker must not keep the stream, because it would not notice when its Marathon is deposed.
-    let ended = timeout(PATIENCE, stream.read_u8()).await;
-    assert!(ended.expect("the stream ends").is_err());
+    assert_ends(&mut stream).await;
     assert_eq!(open_event_stream(&lab).await.1, "marathon-0");
 }
 
@@ -144,10 +140,7 @@ async fn without_a_leading_marathon_a_standby_takes_posts() {
     .await;
     // The agent holds a GET request until there is a leader.
     let held = tokio::spawn(request(lab.port, "GET", "/"));
-    lab.wait_until("the request is held", async |lab| {
-        lab.status.metrics().contains("mesoscloud_proxy_held 1\n")
-    })
-    .await;
+    lab.wait_for_metric("mesoscloud_proxy_held 1\n").await;
     lab.fakes[1].set_role(Role::Leader);
     assert_eq!(held.await.unwrap().unwrap().body, "marathon-1 Leader");
     lab.fakes[1].kill().await;
@@ -204,12 +197,8 @@ async fn zookeeper_connections_survive_a_reload_and_a_failed_check() {
     // A member whose check fails gets no new connections but keeps the old ones.
     let ordinal: usize = member[3..4].parse().unwrap();
     lab.fakes[ordinal].set_role(Role::Standby);
-    lab.wait_until("the member's check has failed", async |lab| {
-        lab.status
-            .metrics()
-            .contains(&format!("server_up{{server=\"zk-{ordinal}\"}} 0\n"))
-    })
-    .await;
+    let down = format!("server_up{{server=\"zk-{ordinal}\"}} 0\n");
+    lab.wait_for_metric(&down).await;
     assert_eq!(ping().await, member);
     for _ in 0..8 {
         let mut stream = TcpStream::connect(("127.0.0.1", lab.port)).await.unwrap();

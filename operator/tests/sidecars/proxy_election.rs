@@ -10,7 +10,7 @@ use zookeeper_client as zk;
 use crate::proxy_lab::client::{Client, assert_no_standby};
 use crate::proxy_lab::fakes::{Fake, Role};
 use crate::proxy_lab::{LEADER_UP_COMMANDS, Lab};
-use crate::{PATIENCE, eventually, free_port};
+use crate::{PATIENCE, create_folder, create_sequential, eventually, free_port};
 
 /// What the members' nodes in ZooKeeper begin with: those of masters, and of Marathons up to 1.2 and since 1.3.
 const MASTERS: &str = "/mesos/blue/json.info_";
@@ -44,10 +44,7 @@ impl Fixture {
             MASTERS => (Kind::Mesos, "/mesos/blue"),
             _ => (Kind::Marathon, "/marathon/blue"),
         };
-        for (end, _) in candidates.folder().match_indices('/').skip(1) {
-            candidates.create_folder(&candidates.folder()[..end]).await;
-        }
-        candidates.create_folder(candidates.folder()).await;
+        create_folder(&candidates.client, candidates.folder()).await;
         assert_eq!(candidates.add(0).await, 0);
         let following = Following {
             place: Some(Place {
@@ -79,11 +76,6 @@ impl Candidates {
         self.prefix.rsplit_once('/').unwrap().0
     }
 
-    async fn create_folder(&self, folder: &str) {
-        let options = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
-        self.client.create(folder, b"", &options).await.unwrap();
-    }
-
     /// Adds a member's candidacy with the content that Mesos 0.28.1 or Marathon writes. Returns the candidacy's number.
     async fn add(&self, member: usize) -> i64 {
         let data = if self.prefix == MASTERS {
@@ -95,9 +87,7 @@ impl Candidates {
         } else {
             format!("blue-marathon-{member}.estate.svc.cluster.local:8080")
         };
-        let options = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
-        let created = self.client.create(self.prefix, data.as_bytes(), &options).await;
-        created.unwrap().1.into_i64()
+        create_sequential(&self.client, self.prefix, &data).await
     }
 
     async fn withdraw(&self, number: i64) {
@@ -187,8 +177,7 @@ async fn a_marathon_that_answers_502_gets_no_requests() {
         zookeeper: _zookeeper,
     } = Fixture::start(NEWER_MARATHONS, 2).await;
     lab.fakes[0].set_role(Role::Orphaned);
-    lab.wait_until("it is down", async |lab| !lab.is_up("marathon-0").await)
-        .await;
+    lab.wait_until_down("marathon-0").await;
     let next_leads = async {
         candidates.add(1).await;
         candidates.withdraw(0).await;
@@ -273,10 +262,7 @@ async fn assert_agent_follows(lab: &Lab, announce: impl AsyncFn(usize)) {
         let (old, new) = (round % 3, (round + 1) % 3);
         lab.fakes[old].set_role(Role::Standby);
         announce(new).await;
-        lab.wait_until("the old leader is down", async |lab| {
-            !lab.is_up(&lab.fakes[old].server.name).await
-        })
-        .await;
+        lab.wait_until_down(&lab.fakes[old].server.name).await;
         lab.fakes[new].set_role(Role::Leader);
         lab.wait_until_served_by(&lab.fakes[new].server.name).await;
     }

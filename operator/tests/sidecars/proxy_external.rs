@@ -20,6 +20,7 @@ use crate::proxy_lab::Lab;
 use crate::proxy_lab::client::{Client, assert_no_standby};
 use crate::proxy_lab::fakes::Role;
 use crate::proxy_secrets::mount;
+use crate::{create_folder, create_sequential};
 
 /// `Basic` with the login `ann:open-sesame`.
 const LOGIN: &str = "authorization: basic yw5uom9wzw4tc2vzyw1l\r\n";
@@ -34,12 +35,8 @@ impl Candidates {
         let (ip, port) = address.rsplit_once(':').unwrap();
         let data =
             format!(r#"{{"address":{{"hostname":"mesos{member}.example.com","ip":"{ip}","port":{port}}}}}"#);
-        let options = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
-        let created = self
-            .0
-            .create("/mesos/json.info_", data.as_bytes(), &options)
-            .await;
-        format!("/mesos/json.info_{:010}", created.unwrap().1.into_i64())
+        let number = create_sequential(&self.0, "/mesos/json.info_", &data).await;
+        format!("/mesos/json.info_{number:010}")
     }
 }
 
@@ -61,8 +58,7 @@ fn report_members(lab: &mut Lab, members: &[usize]) {
 async fn members_of_an_estate_come_and_go_and_no_request_fails() {
     let zookeeper = ZooKeeper::start().await;
     let candidates = Candidates(zookeeper.client().await);
-    let folder = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
-    candidates.0.create("/mesos", b"", &folder).await.unwrap();
+    create_folder(&candidates.0, "/mesos").await;
     let following = Following {
         place: Some(Place {
             ensemble: vec![format!("127.0.0.1:{}", zookeeper.port)],

@@ -20,8 +20,7 @@ async fn start_without_leader(hold_timeout_ms: u32) -> Lab {
     };
     let mut lab = Lab::start_with(Kind::Mesos, 3, following).await;
     lab.fakes[0].kill().await;
-    lab.wait_until("nobody leads", async |lab| !lab.is_up("master-0").await)
-        .await;
+    lab.wait_until_down("master-0").await;
     lab
 }
 

@@ -57,10 +57,7 @@ async fn a_stopped_leader_is_left_when_the_next_is_elected() {
     assert!(lab.is_up("master-0").await, "silence says nothing");
     lab.fakes[1].set_role(Role::Leader);
     lab.report_leader(Some(1));
-    lab.wait_until("the next one gets requests", async |lab| {
-        !lab.is_up("master-0").await
-    })
-    .await;
+    lab.wait_until_down("master-0").await;
     assert_eq!(lab.get("/").await.unwrap().body, "master-1 Leader");
 }
 

@@ -3,26 +3,19 @@
 use mesoscloud_common::election::elected::Electorate;
 use mesoscloud_common::election::withdrawal::{Withdrawal, withdraw};
 use mesoscloud_support::zookeeper::ZooKeeper;
-use zookeeper_client as zk;
+
+use crate::{create_folder, create_sequential};
 
 /// While masters are added, the next leader needs the vote of the one that is restarting. It would wait a minute for that of the dead process.
 #[tokio::test]
 async fn a_dead_replica_is_forgotten_even_while_its_candidacy_has_to_stay() {
     let zookeeper = ZooKeeper::start().await;
     let client = zookeeper.client().await;
-    let persistent = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
-    for folder in ["/mesos", "/mesos/log_replicas"] {
-        client.create(folder, b"", &persistent).await.unwrap();
-    }
-    let ephemeral = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
+    create_folder(&client, "/mesos/log_replicas").await;
     for address in ["10.0.0.7:5050", "10.0.0.17:5050"] {
         let replica = format!("log-replica(1)@{address}");
-        let (replica, node) = (replica.as_bytes(), "/mesos/log_replicas/");
-        client.create(node, replica, &ephemeral).await.unwrap();
-        client
-            .create("/mesos/json.info_", b"{}", &ephemeral)
-            .await
-            .unwrap();
+        create_sequential(&client, "/mesos/log_replicas/", &replica).await;
+        create_sequential(&client, "/mesos/json.info_", "{}").await;
     }
     let mut candidates = client.list_children("/mesos").await.unwrap();
     candidates.retain(|node| node != "log_replicas");

@@ -75,15 +75,13 @@ async fn leads(marathon: SocketAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use axum::Router;
-    use tokio::net::TcpListener;
+    use mesoscloud_support::{free_port, serve_router};
 
     use super::*;
 
     #[tokio::test]
     async fn an_elected_marathon_is_asked_whether_it_leads() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let closed = listener.local_addr().unwrap();
-        drop(listener);
+        let closed = ([127, 0, 0, 1], free_port()).into();
         assert_eq!(look(closed, true).await, Look::Closed);
         for (status, is_elected, expected) in [
             (StatusCode::OK, true, Look::Well),
@@ -92,10 +90,8 @@ mod tests {
             (StatusCode::BAD_GATEWAY, true, Look::Idle),
             (StatusCode::SERVICE_UNAVAILABLE, false, Look::Well),
         ] {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let address = listener.local_addr().unwrap();
             let marathon = Router::new().fallback(move || async move { status });
-            tokio::spawn(axum::serve(listener, marathon).into_future());
+            let address = serve_router(marathon).await;
             assert_eq!(look(address, is_elected).await, expected, "{status}");
         }
     }

@@ -69,7 +69,7 @@ async fn is_recovering(master: SocketAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use axum::Router;
-    use tokio::net::TcpListener;
+    use mesoscloud_support::serve_router;
 
     use super::*;
 
@@ -85,10 +85,8 @@ mod tests {
             (StatusCode::SERVICE_UNAVAILABLE, "No leader elected", false),
             (StatusCode::METHOD_NOT_ALLOWED, "", false),
         ] {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let address = listener.local_addr().unwrap();
             let master = Router::new().fallback(move || async move { (status, text) });
-            tokio::spawn(axum::serve(listener, master).into_future());
+            let address = serve_router(master).await;
             assert_eq!(is_recovering(address).await, expected, "{text}");
         }
     }

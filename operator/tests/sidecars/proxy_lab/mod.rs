@@ -74,10 +74,7 @@ impl Lab {
         lab.start_haproxy().await;
         lab.wait_until("the proxy is ready", async |lab| lab.status.ready().0)
             .await;
-        lab.wait_until("the metrics list the servers", async |lab| {
-            lab.status.metrics().contains("server_up{server=\"")
-        })
-        .await;
+        lab.wait_for_metric("server_up{server=\"").await;
         lab
     }
 
@@ -183,6 +180,19 @@ impl Lab {
 
     pub async fn get(&self, path: &str) -> Option<Reply> {
         request(self.port, "GET", path).await
+    }
+
+    /// Waits until HAProxy no longer takes this server for the leader.
+    pub async fn wait_until_down(&self, server: &str) {
+        let what = format!("{server} is down");
+        self.wait_until(&what, async |lab| !lab.is_up(server).await).await;
+    }
+
+    /// Waits until the agent's metrics contain this text.
+    pub async fn wait_for_metric(&self, text: &str) {
+        let what = format!("the metrics have {text:?}");
+        self.wait_until(&what, async |lab| lab.status.metrics().contains(text))
+            .await;
     }
 
     /// Waits until HAProxy has reloaded its configuration this many times.
