@@ -27,6 +27,14 @@ fn reserve(port: u16) -> Option<UdpSocket> {
     Some(reservation)
 }
 
+/// Serves on a free port of loopback until the test ends.
+pub async fn serve_router(router: axum::Router) -> std::net::SocketAddr {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    tokio::spawn(async move { axum::serve(listener, router).await });
+    address
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -43,12 +51,4 @@ mod tests {
         let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, 0)).unwrap();
         assert!(reserve(listener.local_addr().unwrap().port()).is_none());
     }
-}
-
-/// Serves on a free port of loopback until the test ends.
-pub async fn serve_router(router: axum::Router) -> std::net::SocketAddr {
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    tokio::spawn(async move { axum::serve(listener, router).await });
-    address
 }

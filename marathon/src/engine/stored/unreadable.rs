@@ -169,7 +169,6 @@ mod tests {
 
     use serde_json::json;
 
-    use super::*;
     use crate::engine::tests::stored_release::{Records, killed_before, lead, open, stored_records};
 
     fn damaged(name: &str) -> Records {
