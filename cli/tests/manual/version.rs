@@ -9,7 +9,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 #[test]
 fn every_file_names_the_current_release() {
     let before = r#"registry\.example/mesoscloud-operator(?::|, newTag: ")|^version: |^appVersion: |app\.kubernetes\.io/version: "#;
-    let named = Regex::new(&format!(r"(?m)(?:{before})([0-9]+\.[0-9.a-z-]*[0-9a-z])")).unwrap();
+    let named = Regex::new(&format!(r"(?m)(?:{before})([0-9]+\.[0-9]+\.[0-9.a-z-]*[0-9a-z])")).unwrap();
     let files = REPOSITORY.files.iter();
     let (current, outdated): (Vec<_>, Vec<_>) = files
         .filter(|(path, _)| !path.starts_with("releases/") && !path.contains("/tests/"))

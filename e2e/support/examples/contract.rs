@@ -32,15 +32,12 @@ async fn main() {
         let definition = read(&format!("crds/{resource}.mesoscloud.io.yaml"));
         lines.extend(schema::contract(&serde_yaml_ng::from_str(&definition).unwrap()));
     }
-    // The manual tells conditions and reasons from other capitalised words.
-    let pages = root
-        .join("docs")
-        .read_dir()
-        .unwrap()
-        .map(|entry| entry.unwrap().path());
-    let manual: String = pages.filter_map(|path| read_to_string(path).ok()).collect();
+    // Other capitalised literals are not conditions or reasons.
+    let (manual, constants) = (read("docs/conditions.md"), sources::constants(&root));
     let mut names = sources::names(&root);
-    names.retain(|name| name.contains('/') || manual.contains(&format!("`{name}`")));
+    names.retain(|name| {
+        name.contains('/') || constants.contains(name) || manual.contains(&format!("`{name}`"))
+    });
     lines.extend(names.iter().map(|name| format!("name {name}")));
     lines.extend(
         sources::metrics(&root)

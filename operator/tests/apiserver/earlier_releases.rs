@@ -1,5 +1,6 @@
 //! A newer operator takes over what earlier ones have stored: it restarts, deletes and loses nothing.
 
+use futures::future::join_all;
 use k8s_openapi::api::apps::v1::{DaemonSet, StatefulSet};
 use kube::api::{DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
@@ -16,34 +17,37 @@ use crate::server::{ApiServer, Operator, api, create_namespace, start_apps, wait
 #[tokio::test(flavor = "multi_thread")]
 async fn what_earlier_operators_have_stored_stays_as_it_is() {
     let (_server, client) = ApiServer::shared().await;
-    for release in Release::all_with("objects.json") {
-        let namespace = &*format!("stored-{}", release.0.replace('.', "-")).leak();
-        // The clouds of 9c0a67c were recorded next to another one.
-        let free_ports = if release.0 == "9c0a67c" {
-            "5071 28000-28999"
-        } else {
-            "5071 29000-29999"
-        };
-        create_namespace(&client, namespace).await;
-        let before = store(&client, namespace, release.json("objects.json")).await;
-        let _operator = Operator::start(client.clone(), namespace).await;
-        let clouds = Api::<MesosCloud>::namespaced(client.clone(), namespace);
-        for cloud in clouds.list(&ListParams::default()).await.unwrap() {
-            wait_for_object(clouds.clone(), &cloud.name_any(), "offers an update", |cloud| {
-                condition(cloud, "UpdateAvailable").is_some_and(|offered| offered.status == "True")
-            })
-            .await;
-        }
-        wait_for_apps(&client, namespace).await;
-        // The operator looks at a later cloud after these.
-        create_and_wait(&client, namespace, "later", json!({})).await;
-        let sets = Api::<DaemonSet>::namespaced(client.clone(), namespace);
-        let later = wait_for_object(sets, "later-slave-0", "appears", |_| true).await;
-        assert_eq!(later.annotations()[HOST_PORTS_ANNOTATION], free_ports);
-        for before in before {
-            let now = api(&client, &before).get(&before.name_any()).await;
-            assert_unharmed(&before, &now.unwrap());
-        }
+    let releases = Release::all_with("objects.json").into_iter();
+    join_all(releases.map(|release| upgrade_from(release, client.clone()))).await;
+}
+
+async fn upgrade_from(release: Release, client: Client) {
+    let namespace = &*format!("stored-{}", release.0.replace('.', "-")).leak();
+    // The first ports of the nodes that the recorded clouds leave free.
+    let free_ports = match release.0 {
+        "47a5b00" | "1897a50" => "5071 29000-29999",
+        "9c0a67c" => "5071 28000-28999",
+        _ => "5091 27000-27999",
+    };
+    create_namespace(&client, namespace).await;
+    let before = store(&client, namespace, release.json("objects.json")).await;
+    let _operator = Operator::start(client.clone(), namespace).await;
+    let clouds = Api::<MesosCloud>::namespaced(client.clone(), namespace);
+    for cloud in clouds.list(&ListParams::default()).await.unwrap() {
+        wait_for_object(clouds.clone(), &cloud.name_any(), "offers an update", |cloud| {
+            condition(cloud, "UpdateAvailable").is_some_and(|offered| offered.status == "True")
+        })
+        .await;
+    }
+    wait_for_apps(&client, namespace).await;
+    // The operator looks at a later cloud after these.
+    create_and_wait(&client, namespace, "later", json!({})).await;
+    let sets = Api::<DaemonSet>::namespaced(client.clone(), namespace);
+    let later = wait_for_object(sets, "later-slave-0", "appears", |_| true).await;
+    assert_eq!(later.annotations()[HOST_PORTS_ANNOTATION], free_ports);
+    for before in before {
+        let now = api(&client, &before).get(&before.name_any()).await;
+        assert_unharmed(&before, &now.unwrap());
     }
 }
 

@@ -63,6 +63,13 @@ pub fn names(root: &Path) -> BTreeSet<String> {
     names.into_iter().map(str::to_owned).collect()
 }
 
+/// The values of the string constants, and the reasons of events that are written in place.
+pub fn constants(root: &Path) -> BTreeSet<String> {
+    let code = product(root).concat();
+    let values = captures(r#"(?:&str = |reason: Some\()"([A-Z][a-z][[:alnum:]]+)""#, &code);
+    values.into_iter().map(str::to_owned).collect()
+}
+
 /// The metric families that the operator and its sidecars register. A running program shows only those that have a value.
 pub fn metrics(root: &Path) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
