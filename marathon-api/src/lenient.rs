@@ -16,3 +16,10 @@ pub fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(fiel
         Field::Invalid(_) => T::default(),
     })
 }
+
+/// Reads a field, which has its default if it is null. Unlike [`or_default`], this needs no buffer.
+pub(crate) fn nullable<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
+    field: D,
+) -> Result<T, D::Error> {
+    Option::deserialize(field).map(Option::unwrap_or_default)
+}

@@ -58,7 +58,7 @@ impl Logs {
             .request_marathon(Method::GET, &format!("/v2/apps/{id}"))
             .await
             .with_context(|| format!("app /{id}"))?;
-        let One { app } = from_value(app)?;
+        let One { app } = from_value(app).context("Marathon's response cannot be read")?;
         let task = if self.previous {
             failed_task(&app).with_context(|| format!("no task of app /{id} has failed"))?
         } else {

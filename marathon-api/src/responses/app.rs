@@ -6,6 +6,7 @@ use serde::de::IgnoredAny;
 use super::envelopes::Identified;
 use super::serving::{Verdict, serving};
 use crate::beginning::Beginning;
+use crate::lenient::nullable;
 use crate::limits::{MAX_HEALTH_CHECKS, MAX_PORTS};
 use crate::ports::Declared;
 use crate::task::{IpAddress, TaskState};
@@ -16,13 +17,18 @@ use crate::task::{IpAddress, TaskState};
 pub struct AppState<const TASKS: usize = 100_000> {
     pub id: String,
     /// The time of the last change, in ISO 8601 with milliseconds, so that versions sort alphabetically.
+    #[serde(deserialize_with = "nullable")]
     pub version: String,
     pub instances: i32,
     /// Tasks that were handed to Mesos, but are not running yet.
+    #[serde(deserialize_with = "nullable")]
     pub tasks_staged: i32,
+    #[serde(deserialize_with = "nullable")]
     pub tasks_running: i32,
+    #[serde(deserialize_with = "nullable")]
     pub tasks_healthy: i32,
     /// Right after a change of the leader, tasks are neither healthy nor unhealthy.
+    #[serde(deserialize_with = "nullable")]
     pub tasks_unhealthy: i32,
     pub tasks: Beginning<Task, TASKS>,
     pub last_task_failure: Option<Failure>,
@@ -58,8 +64,10 @@ struct Readiness {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Failure {
+    #[serde(deserialize_with = "nullable")]
     pub message: String,
     pub task_id: String,
+    #[serde(deserialize_with = "nullable")]
     pub host: String,
     pub timestamp: String,
 }
@@ -69,8 +77,10 @@ pub struct Failure {
 pub struct Task {
     pub id: String,
     /// The version of the app that it was launched with.
+    #[serde(deserialize_with = "nullable")]
     pub version: String,
     pub started_at: Option<String>,
+    #[serde(deserialize_with = "nullable")]
     host: String,
     ports: Beginning<u16, MAX_PORTS>,
     ip_addresses: Beginning<IpAddress, 8>,
@@ -159,13 +169,20 @@ impl<const TASKS: usize> AppState<TASKS> {
         self.is_deploying() || self.tasks_running + self.tasks_staged < self.instances
     }
 
-    /// Marathon's count of the healthy instances, or of the running ones if the app has no health checks.
+    /// Marathon's count of the healthy instances, or of the running ones if the app has no health checks, without those that fail their
+    /// readiness check. Counting the tasks would miss those beyond the limit.
     pub fn serving(&self) -> i32 {
-        if self.health_checks.is_empty() {
+        let counted = if self.health_checks.is_empty() {
             self.tasks_running
         } else {
             self.tasks_healthy
-        }
+        };
+        let unready = self
+            .tasks
+            .iter()
+            .filter(|task| self.is_ready(task) == Some(false));
+        let unready = unready.map(|task| i32::from(task.is_running() && self.is_healthy(task)));
+        counted.saturating_sub(unready.sum()).max(0)
     }
 
     /// Whether a task has the current definition, apart from the number of instances.
@@ -174,23 +191,31 @@ impl<const TASKS: usize> AppState<TASKS> {
         info.is_none_or(|info| task.version >= info.last_config_change_at)
     }
 
-    pub fn verdict(&self, task: &Task) -> Verdict {
-        let readiness = || {
-            self.readiness_check_results
-                .iter()
-                .filter(|it| it.task_id == task.id)
-        };
-        if !task.is_running() || task.failed_check().is_some() || readiness().any(|result| !result.ready) {
-            return Verdict::Unfit;
-        }
-        let (is_current, results) = (self.is_current(task), &task.health_check_results);
+    fn is_healthy(&self, task: &Task) -> bool {
         // An earlier definition may have had fewer checks.
-        let max_checks = if is_current { usize::MAX } else { 1 };
+        let max_checks = if self.is_current(task) { usize::MAX } else { 1 };
+        let results = &task.health_check_results;
         let passed = results.iter().flatten().filter(|result| result.alive).count();
+        passed >= self.health_checks.len().min(max_checks).max(results.len())
+    }
+
+    /// `None` without a result of a readiness check.
+    fn is_ready(&self, task: &Task) -> Option<bool> {
+        let results = self.readiness_check_results.iter();
+        results
+            .filter(|it| it.task_id == task.id)
+            .map(|it| it.ready)
+            .min()
+    }
+
+    pub fn verdict(&self, task: &Task) -> Verdict {
+        let is_ready = self.is_ready(task);
         let checks_readiness = !self.readiness_checks.is_empty() && self.is_deploying();
-        if passed < self.health_checks.len().min(max_checks).max(results.len()) {
+        if !task.is_running() || task.failed_check().is_some() || is_ready == Some(false) {
+            Verdict::Unfit
+        } else if !self.is_healthy(task) {
             Verdict::HealthUnknown
-        } else if is_current && checks_readiness && readiness().next().is_none() {
+        } else if self.is_current(task) && checks_readiness && is_ready.is_none() {
             Verdict::ReadinessUnknown
         } else {
             Verdict::Fit
@@ -235,11 +260,14 @@ mod tests {
     }
 
     #[test]
-    fn only_healthy_instances_count_if_there_are_health_checks() {
-        let serving = |checks: Value| {
-            state(&json!({"tasksRunning": 2, "tasksHealthy": 1, "healthChecks": checks})).serving()
-        };
-        assert_eq!((serving(json!([])), serving(json!([{}]))), (2, 1));
+    fn only_instances_that_pass_their_checks_count() {
+        for (checks, is_ready, expected) in [(0, true, 3), (0, false, 2), (1, true, 1), (1, false, 1)] {
+            let app = json!({
+                "tasksRunning": 3, "tasksHealthy": 1, "tasksStaged": null, "healthChecks": vec![json!({}); checks],
+                "tasks": [{"id": "t", "startedAt": "1", "version": null}], "readinessCheckResults": [{"taskId": "t", "ready": is_ready}],
+            });
+            assert_eq!(state(&app).serving(), expected, "{app}");
+        }
     }
 
     #[test]

@@ -62,6 +62,7 @@ async fn answer(State(marathon): State<Marathon>, head: Parts, body: String) -> 
     Json(match head.uri.path() {
         "/origin" => json!([header(header::HOST), header(header::ORIGIN)]),
         "/v2/info" => json!({"frameworkId": "the-only-one"}),
+        "/v2/deployments" => json!([]),
         "/v2/pods/::status" => marathon.pods,
         path if path.starts_with("/v2/apps/") => json!({"app": marathon.apps[0]}),
         _ => json!({"apps": marathon.apps}),

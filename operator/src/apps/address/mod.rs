@@ -113,8 +113,9 @@ impl Addresses {
             let Plan { service, address } = plan(&situation);
             let waits = |it: &Address| [reason::SWITCHING, reason::NOT_ROUTED].contains(&it.condition.reason);
             let is_stalled = app.status.as_ref().and_then(stalled_reason).is_some();
-            addresses.is_waiting |= address.as_ref().is_some_and(waits) && !is_stalled;
             let change = service.and_then(|wanted| Change::to(wanted, live));
+            // A change of the Service starts the next pass, unless it is rejected.
+            addresses.is_waiting |= change.is_none() && address.as_ref().is_some_and(waits) && !is_stalled;
             addresses.apps.push((app.clone(), change, address));
         }
         let unwanted = services.0.into_values();

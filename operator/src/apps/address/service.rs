@@ -83,6 +83,15 @@ impl Wanted {
         })
     }
 
+    /// Dates a new switch to the moment at which it is made, which can be seconds after the plan. Connections drain from then on.
+    fn written_at(&self, live: &Service, now: Timestamp) -> Self {
+        let is_switch = Self::of(live).target != self.target;
+        Self {
+            switched_at: is_switch.then_some(now).or(self.switched_at),
+            ..self.clone()
+        }
+    }
+
     /// The Service of an app, or without an app that of the cloud.
     pub fn manifest(&self, cloud: &MesosCloud, app: Option<&MarathonApp>) -> Value {
         let mut annotations = json!({TARGET_ANNOTATION: self.target});
@@ -194,7 +203,9 @@ impl<'a> Services<'a> {
             Change::Release(live) => (live, json!({"metadata": {"ownerReferences": []}})),
             // One patch changes the selector and the ports together.
             Change::Update(live, wanted) => {
-                let mut service = wanted.manifest(self.cloud, app);
+                let mut service = wanted
+                    .written_at(live, Timestamp::now())
+                    .manifest(self.cloud, app);
                 let former = Wanted::of(live).selector.into_keys();
                 for key in former.filter(|key| !wanted.selector.contains_key(key)) {
                     service["spec"]["selector"][key] = Value::Null;
@@ -244,6 +255,24 @@ impl<'a> Services<'a> {
         match self.api.delete(&live.name_any(), &params).await {
             Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => Ok(()),
             deleted => deleted.map(drop),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_drain_begins_when_the_service_is_written() {
+        let (live, planned, written) = (Service::default(), Timestamp::MIN, Timestamp::MAX);
+        for (target, expected) in [
+            (ServiceTarget::Deployment, written),
+            (ServiceTarget::Marathon, planned),
+        ] {
+            let mut wanted = Wanted::of(&live);
+            (wanted.target, wanted.switched_at) = (target, Some(planned));
+            assert_eq!(wanted.written_at(&live, written).switched_at, Some(expected));
         }
     }
 }
