@@ -70,7 +70,7 @@ async fn measure(control_plane: &ControlPlane, count: usize, rest: Duration) -> 
     let cloud = |ordinal| Cloud::new(cluster, &format!("c{ordinal}"), "cloud");
     let clouds: Vec<_> = (0..count).map(cloud).collect();
 
-    let operator = control_plane.start_operator()?;
+    let mut operator = control_plane.start_operator()?;
     let creation = async {
         for_each(&clouds, create).await?;
         for_each(&clouds, wait_until_ready).await
@@ -81,7 +81,8 @@ async fn measure(control_plane: &ControlPlane, count: usize, rest: Duration) -> 
         Ok(())
     };
     let rest = measure_phase(control_plane, &operator, Duration::ZERO, rest).await?;
-    drop(operator);
+    // This waits for its exit, because the next operator needs its port.
+    operator.0.kill().await?;
 
     let operator = control_plane.start_operator()?;
     let start = measure_phase(control_plane, &operator, QUIET, wait_for_start(count)).await?;
