@@ -83,7 +83,9 @@ impl Reader {
 
     fn block(&self, heading: &str, number: usize) -> Option<&str> {
         let (_, text) = self.page.split_once(&format!("# {heading}\n"))?;
-        text.split("\n#").next()?.split(FENCE).nth(number)
+        // The other blocks are examples.
+        let marked = text.split("\n#").next()?.split("<!-- run by ").nth(number)?;
+        Some(marked.split_once(FENCE)?.1)
     }
 
     /// Types the block with which this text begins. If it shows any output, it has to show all of it, including standard error.

@@ -79,7 +79,7 @@ fn prometheus_finds_metrics_in_every_pod() -> Result {
                 }
             }
         }
-        let expected = [("agent", 4), ("guard", 8), ("metrics", 4)];
+        let expected = [("agent", 4), ("guard", 8), ("metrics", 6)];
         assert_eq!(
             counts,
             expected.map(|(name, count)| (name.to_owned(), count)).into()
