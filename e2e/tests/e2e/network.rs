@@ -46,7 +46,9 @@ fn only_allowed_pods_reach_a_cloud() -> Result {
         let framework = start_client(fixture, &cloud.namespace, "framework", label).await?;
 
         let none = |_: &str, _| false;
-        let proxies = |component: &str, _| component.ends_with("-proxy");
+        // The proxies' clients may also read Marathon's metrics.
+        let proxies =
+            |component: &str, port| component.ends_with("-proxy") || (component, port) == ("marathon", 9101);
         let masters = |component: &str, port| {
             proxies(component, port) || [("zookeeper", 2181), ("master", 5050)].contains(&(component, port))
         };
