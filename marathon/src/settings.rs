@@ -351,6 +351,7 @@ impl Settings {
             default_role: self.mesos_role.clone(),
             has_secrets: self.has_secrets(),
             has_ephemeral_agents: self.ephemeral_agents,
+            ..Policy::default()
         }
     }
 

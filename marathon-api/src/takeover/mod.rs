@@ -10,12 +10,16 @@
 //!
 //! Each command can also end with [`Outcome::Failed`].
 
+mod definition;
+mod info;
 mod mark;
 mod obstacle;
 mod original;
 mod report;
 
+pub use self::definition::read_definition;
+pub use self::info::Info;
 pub use self::mark::{MARK_NODE, Mark, Phase};
 pub use self::obstacle::Obstacle;
-pub use self::original::{Original, OriginalApp, OriginalGroup, Responses, obstacles, read_definition};
+pub use self::original::{Original, OriginalApp, OriginalGroup, Responses, obstacles};
 pub use self::report::{Change, ChangeKind, MAX_REPORT_BYTES, Omitted, Outcome, Report};

@@ -4,18 +4,14 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
+use super::definition::read_definition;
+use super::info::Info;
 use super::obstacle::Obstacle;
 use crate::app::App;
-use crate::definition::VersionInfo;
-use crate::error::{ValidationError, excerpt};
+use crate::error::ValidationError;
 use crate::time::Timestamp;
 use crate::validate::check_app;
 use crate::{id, schema};
-
-/// The oldest and the newest version that can be taken over, as major and minor number.
-const VERSIONS: std::ops::RangeInclusive<(u32, u32)> = (1, 1)..=(1, 11);
-/// Mesos ends all tasks if no Marathon is registered for the failover timeout, so a shorter one leaves no time for a second attempt.
-const MIN_FAILOVER_SECONDS: f64 = 600.0;
 
 /// The bodies of the original's responses to `GET`.
 #[derive(Debug, Clone, Default)]
@@ -44,12 +40,8 @@ impl Responses {
 /// An original against which nothing speaks.
 #[derive(Debug, Clone, Default)]
 pub struct Original {
-    /// The major and the minor number of its version.
-    pub version: (u32, u32),
-    /// The id of its framework.
-    pub framework: String,
-    /// Its `--mesos_role`, unless that is `*`.
-    pub role: Option<String>,
+    /// Its version, its framework and its settings.
+    pub info: Info,
     /// Its groups, the root first.
     pub groups: Vec<OriginalGroup>,
     /// Its apps.
@@ -82,25 +74,6 @@ pub struct OriginalApp {
 }
 
 #[derive(Deserialize)]
-struct Info {
-    version: String,
-    #[serde(default)]
-    buildref: String,
-    #[serde(rename = "frameworkId")]
-    framework_id: Option<String>,
-    marathon_config: Config,
-}
-
-#[derive(Deserialize)]
-struct Config {
-    failover_timeout: Option<f64>,
-    executor: Option<String>,
-    env_vars_prefix: Option<String>,
-    default_network_name: Option<String>,
-    mesos_role: Option<String>,
-}
-
-#[derive(Deserialize)]
 struct Pod {
     id: String,
 }
@@ -128,9 +101,12 @@ impl Original {
         responses: &Responses,
         check: impl FnOnce(&Self) -> Vec<Obstacle>,
     ) -> Result<Self, Vec<Obstacle>> {
-        let (mut original, mut found) = (Self::default(), Vec::new());
+        let mut found = Vec::new();
         let info = parse(Responses::INFO, &responses.info).map_err(|obstacle| vec![obstacle])?;
-        original.add_info(info, &mut found);
+        let mut original = Self {
+            info: Info::read(info, &mut found),
+            ..Self::default()
+        };
         original.add_group(&responses.groups, &mut found);
         if let Some(pods) = &responses.pods {
             let reason = "MesosCloud's Marathon does not support pods; turn each container into a separate app, and delete the pod";
@@ -152,52 +128,6 @@ impl Original {
         }
     }
 
-    fn add_info(&mut self, info: Info, found: &mut Vec<Obstacle>) {
-        let config = info.marathon_config;
-        let mut numbers = info.version.split(['.', '-']).map(|number| number.parse().ok());
-        let mut number = || numbers.next().flatten().unwrap_or_default();
-        self.version = (number(), number());
-        self.role = config.mesos_role.filter(|role| role != "*");
-        if info.buildref.starts_with("MesosCloud") {
-            found.push(Obstacle::lasting(
-                "the leading Marathon is already MesosCloud's, so there is nothing to take over",
-            ));
-        }
-        if !VERSIONS.contains(&self.version) {
-            found.push(Obstacle::lasting(format!(
-                "the original Marathon has version {}, but only 1.1 to 1.11 can be taken over; change to one of those versions first",
-                excerpt(&info.version)
-            )));
-        }
-        match info.framework_id {
-            Some(framework) => self.framework = framework,
-            None => found.push(Obstacle::transient(
-                "the original has not registered with Mesos yet; wait until it has",
-            )),
-        }
-        if let Some(seconds) = config
-            .failover_timeout
-            .filter(|seconds| *seconds < MIN_FAILOVER_SECONDS)
-        {
-            found.push(Obstacle::lasting(format!(
-                "Mesos would kill all tasks {seconds} seconds after the original has stopped; restart it with a --failover_timeout of at \
-                 least {MIN_FAILOVER_SECONDS}"
-            )));
-        }
-        for (flag, value) in [
-            ("executor", config.executor.filter(|executor| executor != "//cmd")),
-            ("env_vars_prefix", config.env_vars_prefix),
-            ("default_network_name", config.default_network_name),
-        ] {
-            if value.is_some_and(|value| !value.is_empty()) {
-                found.push(Obstacle::lasting(format!(
-                    "the original runs with --{flag}, which MesosCloud's Marathon does not support; make the apps independent of it, \
-                     and restart the original without it"
-                )));
-            }
-        }
-    }
-
     fn add_group(&mut self, shown: &Value, found: &mut Vec<Obstacle>) {
         let group = OriginalGroup::deserialize(shown);
         let (Ok(mut group), Some(apps), Some(groups)) =
@@ -216,7 +146,7 @@ impl Original {
         }
         self.groups.push(group);
         for shown in apps {
-            let read = read_definition(shown, self.role.as_deref());
+            let read = read_definition(shown, self.info.role.as_deref());
             match read.and_then(|app| check_app(&app, None).map(|()| app)) {
                 Ok(app) => self.apps.push(OriginalApp {
                     app,
@@ -229,31 +159,6 @@ impl Original {
             self.add_group(inner, found);
         }
     }
-}
-
-/// Reads an app as the original shows it, and keeps its versions. `role` is [`Original::role`], which all apps have before 1.9.
-pub fn read_definition(shown: &Value, role: Option<&str>) -> Result<App, ValidationError> {
-    let mut body = shown.clone();
-    if let Some(fields) = body.as_object_mut() {
-        // Early versions derive `ports` from the port mappings, so it need not agree with the definitions.
-        if !shown["portDefinitions"].is_null() {
-            fields.remove("ports");
-        }
-        if let (Some(role), Value::Null) = (role, &shown["role"]) {
-            fields.insert("role".to_owned(), role.into());
-        }
-    }
-    let mut app = App::read(None, None, &body)?;
-    // Versions are compared as text, so all must have the same number of digits.
-    let time = |value: &Value| Some(Timestamp::deserialize(value).ok()?.to_string());
-    let version = time(&shown["version"]);
-    app.version = version.ok_or_else(|| ValidationError::invalid("/version", "is not a valid timestamp"))?;
-    let changed_at = |name: &str| time(&shown["versionInfo"][name]).unwrap_or_else(|| app.version.clone());
-    app.version_info = VersionInfo {
-        last_scaling_at: changed_at("lastScalingAt"),
-        last_config_change_at: changed_at("lastConfigChangeAt"),
-    };
-    Ok(app)
 }
 
 impl Deployment {

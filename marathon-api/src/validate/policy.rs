@@ -1,5 +1,7 @@
 //! The default and the rules that depend on a Marathon's settings and groups (`RoleSettings.scala`).
 
+use std::time::Duration;
+
 use crate::app::{ANY_ROLE, App};
 use crate::error::{ValidationError, Violation, excerpt};
 use crate::id;
@@ -13,6 +15,22 @@ pub struct Policy {
     pub has_secrets: bool,
     /// Whether agents lose their disks when they are replaced.
     pub has_ephemeral_agents: bool,
+    /// The resources that apps without `acceptedResourceRoles` use.
+    pub default_resources: AcceptedResources,
+    /// How long before an agent's maintenance no task is launched on it.
+    pub draining_time: Duration,
+}
+
+/// Which resources of an offer a task can use.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum AcceptedResources {
+    /// Both kinds.
+    #[default]
+    Any,
+    /// Only those that are not reserved.
+    Unreserved,
+    /// Only those that are reserved for the app's role.
+    Reserved,
 }
 
 impl Default for Policy {
@@ -21,6 +39,8 @@ impl Default for Policy {
             default_role: ANY_ROLE.to_owned(),
             has_secrets: false,
             has_ephemeral_agents: false,
+            default_resources: AcceptedResources::Any,
+            draining_time: Duration::ZERO,
         }
     }
 }

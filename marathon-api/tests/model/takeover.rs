@@ -25,7 +25,7 @@ fn at_rest(recorded: &str) -> Value {
 #[test]
 fn apps_keep_their_definitions_and_versions() {
     let original = Original::read(&responses(&at_rest(NEW))).unwrap();
-    assert_eq!((original.version, original.apps.len()), ((1, 11), 13));
+    assert_eq!((original.info.version, original.apps.len()), ((1, 11), 13));
     for read in original.apps {
         let mut shown = read.shown;
         let fields = shown.as_object_mut().unwrap();
@@ -33,7 +33,7 @@ fn apps_keep_their_definitions_and_versions() {
         assert_eq!(read.app.to_json(), shown);
     }
     let original = Original::read(&responses(&at_rest(OLD))).unwrap();
-    assert_eq!(original.version, (1, 1));
+    assert_eq!(original.info.version, (1, 1));
     let app = &original.apps[0].app;
     assert_eq!(app.service_ports(), [10_000]);
     assert_eq!(app.max_launch_delay_seconds, 3600);

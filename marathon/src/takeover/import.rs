@@ -73,9 +73,9 @@ impl Import {
         let tasks =
             tasks.filter(|task| task.version.is_some() && !task.state.is_some_and(TaskState::is_terminal));
         Self {
-            layout: Layout::of(original.version),
+            layout: Layout::of(original.info.version),
             stamp,
-            framework: original.framework,
+            framework: original.info.framework,
             earlier: BTreeMap::new(),
             tasks: tasks.map(|task| (task.id.clone(), task)).collect(),
             failures: shown

@@ -12,6 +12,7 @@ mod layout;
 mod nodes;
 mod plan;
 mod session;
+mod settings;
 mod survey;
 #[cfg(test)]
 mod tests;

@@ -1,6 +1,5 @@
 //! Reads the original's API and asks the master, while the original serves.
 
-use std::path::Path;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
@@ -10,7 +9,6 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Method, Request, StatusCode};
-use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::stored::original::Layout;
 use mesoscloud_marathon_api::takeover::{Obstacle, Original, Report, Responses, read_definition};
 use serde_json::Value;
@@ -21,9 +19,9 @@ use super::import::Import;
 use super::layout::{Stamp, candidates};
 use super::nodes::Nodes;
 use super::plan::Stop;
+use super::settings::setting_obstacles;
 use crate::leader::http::{HttpClient, http_client};
 use crate::leader::masters::Masters;
-use crate::leader::secrets;
 use crate::mesos::Frameworks;
 use crate::settings::Settings;
 
@@ -80,8 +78,8 @@ impl<'a> Survey<'a> {
         };
         drop(responses);
         let (role, stamp) = (
-            original.role.clone(),
-            Stamp::of(Layout::of(original.version), nodes),
+            original.info.role.clone(),
+            Stamp::of(Layout::of(original.info.version), nodes),
         );
         let mut import = Import::new(original, stamp);
         let paths = import.missing_versions().into_iter();
@@ -211,64 +209,5 @@ impl<'a> Survey<'a> {
         let result = timeout(RESPONSE_TIMEOUT, exchange).await;
         let result = result.map_err(|_| format!("no response within {RESPONSE_TIMEOUT:?}"))?;
         result.map_err(|error| error.to_string())
-    }
-}
-
-/// The settings with which this Marathon would not go on as the original does.
-fn setting_obstacles(settings: &Settings, original: &Original) -> Vec<Obstacle> {
-    let role = original.role.as_deref().unwrap_or(ANY_ROLE);
-    let other_role = (settings.mesos_role != role).then(|| {
-        Obstacle::lasting(format!(
-            "the original has the role {role}, but this Marathon has {}; use the original's --mesos_role",
-            settings.mesos_role
-        ))
-    });
-    let apps = original.apps.iter().map(|it| &it.app);
-    let without_secrets = apps.filter_map(|app| missing_secret(settings.secrets_directory.as_deref(), app));
-    other_role.into_iter().chain(without_secrets).collect()
-}
-
-/// The first secret of an app that cannot be read from this directory.
-fn missing_secret(directory: Option<&Path>, app: &App) -> Option<Obstacle> {
-    let sources = app.secrets.values().map(|secret| secret.source.clone());
-    let mut secrets = secrets::read_all(directory, sources.collect()).0.into_iter();
-    let (source, why) = secrets.find_map(|(source, value)| Some((source, value.err()?)))?;
-    let reason = format!(
-        "its next task could not start without the secret {source}: {why}; provide it with --secrets_directory, or in a cloud, with \
-         spec.marathon.appSecrets"
-    );
-    Some(Obstacle::lasting(reason).of(&app.id))
-}
-
-#[cfg(test)]
-mod tests {
-    use mesoscloud_marathon_api::definition::Secret;
-
-    use super::*;
-
-    #[test]
-    fn an_app_whose_secret_cannot_be_read_is_an_obstacle() {
-        let directory = tempfile::tempdir().unwrap();
-        std::fs::write(directory.path().join("db_password"), "sesame").unwrap();
-        for (directory, source, expected) in [
-            (Some(directory.path()), "/db/password", None),
-            (Some(directory.path()), "/other", Some("has no file other")),
-            (None, "/db/password", Some("has no --secrets_directory")),
-        ] {
-            let mut app = App::default();
-            app.secrets.insert(
-                "s".to_owned(),
-                Secret {
-                    source: source.to_owned(),
-                },
-            );
-            let reason = missing_secret(directory, &app).map(|obstacle| obstacle.reason);
-            assert_eq!(reason.is_some(), expected.is_some(), "{source}");
-            assert!(
-                reason
-                    .zip(expected)
-                    .is_none_or(|(reason, expected)| reason.contains(expected))
-            );
-        }
     }
 }
