@@ -157,7 +157,7 @@ impl State {
         let Ok(share) = share else {
             return;
         };
-        let task = reservation.next_task_id(self.unknown_tasks.last_attempt(&reservation.key));
+        let task = reservation.next_task_id(self.unknown_tasks.last_attempt(&reservation.key), self.now);
         self.update_reservation(&reservation.key, |it| {
             (it.task, it.state, it.is_adopted) = (task.clone(), TaskState::Unknown, false);
         });

@@ -23,6 +23,9 @@ static ID: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&pattern).expect("a pattern")
 });
 
+/// The original never counts the tasks of an instance this far, and the seconds since 1970 are above it.
+const MAX_ORIGINAL_ATTEMPT: u64 = 1_000_000_000;
+
 /// What all tasks of an instance and the label of its reservation have in common.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct InstanceKey {
@@ -38,6 +41,19 @@ impl InstanceKey {
             app: unflatten(prefix),
             uuid: uuid.to_owned(),
         })
+    }
+
+    /// Whether the original Marathon has created the instance. Its UUIDs have version 1, and ours have version 4.
+    pub fn is_from_original(&self) -> bool {
+        self.uuid
+            .split('-')
+            .nth(2)
+            .is_some_and(|part| part.starts_with('1'))
+    }
+
+    /// Whether the original would use this number for a task of the instance, if it led again.
+    pub fn is_original_attempt(&self, number: u64) -> bool {
+        self.is_from_original() && number <= MAX_ORIGINAL_ATTEMPT
     }
 
     /// The id of the instance's task with this number.
@@ -147,8 +163,14 @@ impl Reservation {
     }
 
     /// The id that follows that of its latest task, and that of an `unknown` task with this number.
-    pub fn next_task_id(&self, unknown: Option<u64>) -> String {
-        let last = attempt_of(&self.task).max(unknown.unwrap_or(0));
+    ///
+    /// An instance of the original skips ahead to the time in seconds. So its ids are neither those that the original uses after the way
+    /// back, nor those of an earlier takeover.
+    pub fn next_task_id(&self, unknown: Option<u64>, now: Timestamp) -> String {
+        let mut last = attempt_of(&self.task).max(unknown.unwrap_or(0));
+        if self.key.is_original_attempt(last) {
+            last = now.since(Timestamp::EPOCH).as_secs().max(MAX_ORIGINAL_ATTEMPT);
+        }
         self.key.task_id(last.saturating_add(1))
     }
 
@@ -233,7 +255,7 @@ mod tests {
             let prefix = app[1..].replace('/', "_");
             let expected = format!("{prefix}.instance-U._app.{next}").replace('U', uuid);
             assert_eq!(reservation.key.app, app.replace('U', uuid), "{id}");
-            assert_eq!(reservation.next_task_id(None), expected, "{id}");
+            assert_eq!(reservation.next_task_id(None, Timestamp::EPOCH), expected, "{id}");
         }
         for id in ["", "db", "db.instance-1._app.1", uuid] {
             assert_eq!(InstanceKey::of(id), None, "{id}");

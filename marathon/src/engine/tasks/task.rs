@@ -16,6 +16,7 @@ use super::health::{Health, HealthView, Verdict};
 use super::place::Place;
 use super::ports::Endpoint;
 use super::readiness::Readiness;
+use super::reservation::InstanceKey;
 use super::volume::{VolumeId, VolumeView};
 use crate::mesos::{TaskRef, TaskState};
 
@@ -155,8 +156,12 @@ impl Task {
         format!("{}{INSTANCE}{id}._app.1", app.task_prefix())
     }
 
-    /// The id of the task that follows this one when it has ended.
+    /// The id of the task that follows this one when it has ended. An instance of the original is not continued, because the
+    /// original would give the same id to a task of its own after the way back.
     pub fn next_id(&self) -> Option<String> {
+        if InstanceKey::of(&self.id).is_some_and(|key| key.is_from_original()) {
+            return None;
+        }
         let (instance, number) = self.id.rsplit_once("._app.")?;
         Some(format!("{instance}._app.{}", number.parse::<u64>().ok()? + 1))
     }

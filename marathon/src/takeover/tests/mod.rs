@@ -1,5 +1,7 @@
 //! The commands on the recorded nodes of a real original, in a ZooKeeper that is a map.
 
+mod real_versions;
+mod recording;
 mod zookeeper;
 
 use std::collections::BTreeSet;
