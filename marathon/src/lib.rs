@@ -76,6 +76,7 @@ async fn run(
     arguments: impl Iterator<Item = String>,
 ) -> Result<(), String> {
     let settings = Arc::new(Settings::read(variables, arguments)?);
+    settings.log_unused();
     let (ensemble, masters) = election::servers(&settings)?;
     let failed = |error| format!("cannot install the signal handlers: {error}");
     let mut terminate = signal(SignalKind::terminate()).map_err(failed)?;

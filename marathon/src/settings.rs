@@ -1,6 +1,11 @@
 //! The settings. They have the original's names, as flags (`--http_port 8080`) and as variables (`MARATHON_HTTP_PORT=8080`), so that
 //! a Marathon's configuration keeps working.
 
+mod original;
+mod placement;
+mod sources;
+
+use std::collections::BTreeMap;
 use std::net::Ipv6Addr;
 use std::ops::RangeInclusive;
 use std::os::unix::fs::MetadataExt as _;
@@ -12,58 +17,16 @@ use clap::{ArgAction, CommandFactory as _, Parser};
 use mesoscloud_marathon_api::app::ANY_ROLE;
 use mesoscloud_marathon_api::validate::Policy;
 
+use self::original::Verdict;
+use self::placement::Placement;
+use self::sources::{PREFIX, from_command_line, from_environment};
+
 const TASK_KILLING: &str = "task_killing";
 const SECRETS: &str = "secrets";
-const PREFIX: &str = "MARATHON_";
 /// Mesos counts nanoseconds in 63 bits, and refuses a framework with a longer timeout.
 const MAX_FAILOVER_SECONDS: f64 = 9_223_372_036.0;
 /// ZooKeeper counts milliseconds in 31 bits.
 const MAX_SESSION_MILLIS: u64 = (1 << 31) - 1;
-
-/// Flags of the original that would do harm if they were ignored, and what to do instead.
-const REFUSED: &[(&str, &str)] = &[
-    (
-        "default_network_name",
-        "name the network in the apps' definitions",
-    ),
-    (
-        "disable_http",
-        "standbys reach the leader by HTTP; limit who can reach that port",
-    ),
-    ("env_vars_prefix", "tasks get their variables without a prefix"),
-    ("plugin_conf", "there are no plug-ins"),
-    ("plugin_dir", "there are no plug-ins"),
-    (
-        "ssl_keystore_password",
-        "use --ssl_certificate_path and --ssl_key_path, which are PEM files",
-    ),
-    (
-        "ssl_keystore_path",
-        "use --ssl_certificate_path and --ssl_key_path, which are PEM files",
-    ),
-];
-
-/// Flags of the original, from 0.8 to 1.11, that have no effect here.
-const WITHOUT_EFFECT: &str = "
-    access_control_allow_origin artifact_store assets_path backup_location checkpoint decline_offer_duration
-    default_accepted_resource_roles deployment_manager_request_timeout deprecated_features disable_checkpoint disable_ha
-    disable_http_compression disable_internal_version_caching disable_mesos_authentication disable_metrics
-    disable_revive_offers_for_new_apps disable_store_cache disable_suppress_offers disable_tracing disable_zk_compression
-    draining_seconds event_stream_max_outstanding_messages event_subscriber executor
-    gpu_scheduling_behavior group_manager_request_timeout group_versions_cache_size ha http_compression http_endpoints
-    http_event_callback_slow_consumer_timeout http_event_request_timeout http_max_concurrent_requests http_realm
-    internal_store_backend internal_version_caching kill_chunk_size kill_retry_timeout killbatchduration killsperbatch
-    launch_queue_request_timeout launch_token_refresh_interval launch_tokens leader_election_backend
-    leader_proxy_ssl_ignore_hostname local_port_max local_port_min logging_level marathon_store_timeout max_apps
-    max_instances_per_offer max_queued_root_group_updates max_running_deployments max_tasks_per_offer
-    max_tasks_per_offer_cycle mesos_authentication mesos_bridge_name mesos_heartbeat_failure_threshold
-    mesos_heartbeat_interval mesos_leader_ui_url new_group_enforce_role no_logger offer_matching_timeout
-    on_elected_prepare_timeout reconciliation_initial_delay reconciliation_interval reporter_datadog reporter_graphite
-    revive_offers_for_new_apps revive_offers_repetitions save_tasks_to_launch_timeout scale_apps_initial_delay
-    scale_apps_interval store_cache suppress_offers task_launch_confirm_timeout task_lost_expunge_gc
-    task_lost_expunge_initial_delay task_lost_expunge_interval task_reservation_timeout task_update_request_timeout
-    tracing use_syslog zk_compression zk_compression_threshold zk_connection_timeout zk_hosts
-    zk_max_concurrency zk_max_node_size zk_max_versions zk_state zk_timeout";
 
 /// Runs apps on Apache Mesos, with the REST API of Marathon 1.11. Each flag can also be set as an environment variable, such as
 /// MARATHON_HTTP_PORT for --http_port.
@@ -112,6 +75,10 @@ pub struct Settings {
     /// always allowed [default: all names]
     #[arg(long, value_delimiter = ',')]
     pub http_allowed_hosts: Vec<String>,
+    /// The origins whose web pages may use the API, such as https://dashboard.example.com,http://localhost:8888. With *, the pages of
+    /// every site may
+    #[arg(long, default_value = "", hide_default_value = true)]
+    access_control_allow_origin: String,
     /// The name with which Marathon registers as a framework
     #[arg(long, default_value = "marathon")]
     pub framework_name: String,
@@ -130,6 +97,8 @@ pub struct Settings {
     /// The default role of apps. Persistent volumes need a role other than *, which requires Mesos 1.3 or newer
     #[arg(long, default_value = ANY_ROLE, value_parser = role)]
     pub mesos_role: String,
+    #[command(flatten)]
+    placement: Placement,
     /// The directory with a file for each secret that apps can use
     #[arg(long)]
     pub secrets_directory: Option<PathBuf>,
@@ -151,6 +120,9 @@ pub struct Settings {
     /// The URL of Marathon's web UI, for links from Mesos' web UI [default: this Marathon's address]
     #[arg(long)]
     webui_url: Option<String>,
+    /// The URL of Mesos' web UI, which clients find in /v2/info
+    #[arg(long)]
+    pub mesos_leader_ui_url: Option<String>,
     /// How long Mesos keeps the tasks running while no Marathon is connected, in seconds
     #[arg(long, default_value_t = 604_800.0, value_parser = failover_seconds)]
     pub failover_timeout: f64,
@@ -164,6 +136,17 @@ pub struct Settings {
     /// even without --secrets_directory, and wait for them. The original Marathon's other features have no effect
     #[arg(long, num_args = 0..=1, default_value = "", default_missing_value = "", hide_default_value = true)]
     enable_features: String,
+    /// The flags of the original that were given but are not read, with their values.
+    #[arg(skip)]
+    unused: BTreeMap<String, String>,
+    /// Why values were ignored.
+    #[arg(skip)]
+    invalid: Vec<String>,
+}
+
+/// The items of a list that is separated by commas.
+fn split_list(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
 fn millis(range: RangeInclusive<u64>) -> impl TypedValueParser<Value = Duration> {
@@ -199,57 +182,6 @@ pub fn without_login(url: &str) -> String {
     }
 }
 
-/// Whether Kubernetes has set this variable for a Service whose name begins with `marathon`.
-fn is_service_link(name: &str, value: &str) -> bool {
-    let is_protocol = |part: &str| matches!(part, "TCP" | "UDP" | "SCTP");
-    let mut parts = name.split('_');
-    ["tcp://", "udp://", "sctp://"]
-        .iter()
-        .any(|scheme| value.starts_with(scheme))
-        || name.ends_with("SERVICE_HOST")
-        || name.contains("SERVICE_PORT")
-        || parts.any(|part| part == "PORT")
-            && parts.next().is_some_and(|port| port.parse::<u16>().is_ok())
-            && parts.next().is_some_and(is_protocol)
-}
-
-/// The settings among the variables, and their names as flags. `MARATHON_APP_…` belongs to an app that Marathon itself runs.
-fn from_environment(variables: impl Iterator<Item = (String, String)>) -> Vec<(String, Option<String>)> {
-    variables
-        .filter_map(|(name, value)| {
-            let flag = name.strip_prefix(PREFIX)?;
-            let is_ours = !flag.starts_with("APP") && !is_service_link(flag, &value);
-            is_ours.then(|| (flag.to_lowercase(), Some(value)))
-        })
-        .collect()
-}
-
-/// The flags of a command line: `--name value`, `--name=value` or `--name`.
-fn from_command_line(
-    arguments: impl Iterator<Item = String>,
-) -> Result<Vec<(String, Option<String>)>, String> {
-    let mut flags: Vec<(String, Option<String>)> = Vec::new();
-    for argument in arguments {
-        if let Some(flag) = argument.strip_prefix("--") {
-            let (name, value) = match flag.split_once('=') {
-                Some((name, value)) => (name, Some(value.to_owned())),
-                None => (flag, None),
-            };
-            flags.push((name.replace('-', "_"), value));
-        } else {
-            match flags.last_mut() {
-                Some((_, value @ None)) => *value = Some(argument),
-                _ => {
-                    return Err(format!(
-                        "unexpected argument '{argument}', which is not the value of any flag"
-                    ));
-                }
-            }
-        }
-    }
-    Ok(flags)
-}
-
 impl Settings {
     /// Reads the settings. Those of the command line override the variables.
     pub fn read(
@@ -262,44 +194,36 @@ impl Settings {
             known.any(|known| known == name) || matches!(name, "help" | "version")
         };
         let mut accepted = vec![command.get_name().to_owned()];
+        let (mut unused, mut invalid) = (BTreeMap::new(), Vec::new());
         let given = from_environment(variables)
             .into_iter()
             .chain(from_command_line(arguments)?);
         for (name, value) in given {
             if is_known(&name) {
-                accepted.push(match value {
-                    Some(value) => format!("--{name}={value}"),
-                    None => format!("--{name}"),
-                });
-            } else if let Some((_, advice)) = REFUSED.iter().find(|(refused, _)| *refused == name) {
-                return Err(format!("--{name} is not supported: {advice}"));
-            } else if name.starts_with("metrics")
-                || WITHOUT_EFFECT.split_whitespace().any(|known| known == name)
-            {
-                tracing::warn!("--{name} has no effect in this Marathon");
-            } else {
-                let variable = format!("{PREFIX}{}", name.to_uppercase());
-                return Err(format!(
-                    "there is no setting --{name} ({variable}); --help lists all settings"
-                ));
+                let flag = value.map_or_else(|| format!("--{name}"), |value| format!("--{name}={value}"));
+                let alone = || Self::parse_flags([command.get_name(), "--master=", &flag].map(str::to_owned));
+                match original::tolerates_any_value(&name).then(alone) {
+                    Some(Err(error)) => invalid.push(format!("--{name} is ignored: {error}")),
+                    _ => accepted.push(flag),
+                }
+                continue;
             }
+            match original::verdict(&name) {
+                Some(Verdict::Rejected(advice)) => {
+                    return Err(format!("--{name} is not supported: {advice}"));
+                }
+                Some(_) => unused.insert(name, value.unwrap_or_default()),
+                None => {
+                    let variable = format!("{PREFIX}{}", name.to_uppercase());
+                    return Err(format!(
+                        "there is no setting --{name} ({variable}); --help lists all settings"
+                    ));
+                }
+            };
         }
-        let settings = Self::try_parse_from(accepted).map_err(|error| {
-            if !error.use_stderr() {
-                // The help or the version.
-                error.exit();
-            }
-            // Only what is wrong, without the advice after it.
-            let text = error.to_string();
-            let wrong = text.split("\n\n").next().unwrap_or_default();
-            wrong.trim_start_matches("error: ").to_owned()
-        })?;
-        for name in settings
-            .features()
-            .filter(|name| ![TASK_KILLING, SECRETS].contains(name))
-        {
-            tracing::warn!("the feature {name} has no effect in this Marathon");
-        }
+        let mut settings = Self::parse_flags(accepted)?;
+        invalid.extend(settings.placement.drop_contradictions(&settings.mesos_role));
+        (settings.unused, settings.invalid) = (unused, invalid);
         let login = settings.http_credentials.as_ref();
         if login.is_some_and(|login| !login.contains(':')) {
             return Err("--http_credentials must have the form user:password".to_owned());
@@ -308,6 +232,58 @@ impl Settings {
             return Err("--https_port must be from 1 to 65535".to_owned());
         }
         Ok(settings)
+    }
+
+    fn parse_flags(flags: impl IntoIterator<Item = String>) -> Result<Self, String> {
+        Self::try_parse_from(flags).map_err(|error| {
+            if !error.use_stderr() {
+                // The help or the version.
+                error.exit();
+            }
+            // Only what is wrong, without the advice after it.
+            let text = error.to_string();
+            let wrong = text.split("\n\n").next().unwrap_or_default();
+            wrong.trim_start_matches("error: ").to_owned()
+        })
+    }
+
+    /// For each setting that this Marathon does not obey, what happens instead. Harmless flags are not among them.
+    pub fn ignored(&self) -> Vec<String> {
+        let flags = self.unused.iter().filter_map(|(name, value)| {
+            let effect = original::lost_effect(name, value, self)?;
+            Some(format!("--{name} is ignored: {effect}"))
+        });
+        let features = self.features().filter_map(|name| {
+            let effect = original::lost_feature(name)?;
+            Some(format!("{name} in --enable_features is ignored: {effect}"))
+        });
+        let invalid = self.invalid.iter().cloned();
+        invalid.chain(flags).chain(features).collect()
+    }
+
+    /// Logs the settings that are not obeyed, or not needed.
+    pub fn log_unused(&self) {
+        for warning in self.ignored() {
+            tracing::warn!("{warning}");
+        }
+        for (name, value) in &self.unused {
+            if original::lost_effect(name, value, self).is_none() {
+                tracing::info!("--{name} is not needed in this Marathon");
+            }
+        }
+        for name in self.features() {
+            if ![TASK_KILLING, SECRETS].contains(&name) && original::lost_feature(name).is_none() {
+                tracing::info!("the feature {name} has no effect in this Marathon");
+            }
+        }
+        if self.allowed_origins().any(|origin| origin == "*") {
+            tracing::warn!("--access_control_allow_origin lets the web pages of every site use the API");
+        }
+    }
+
+    /// The origins whose web pages may use the API. `*` means all.
+    pub fn allowed_origins(&self) -> impl Iterator<Item = &str> {
+        split_list(&self.access_control_allow_origin)
     }
 
     /// The secret that Marathon shows the master. Nothing is cut off from the file's content.
@@ -322,10 +298,7 @@ impl Settings {
     }
 
     fn features(&self) -> impl Iterator<Item = &str> {
-        self.enable_features
-            .split(',')
-            .map(str::trim)
-            .filter(|name| !name.is_empty())
+        split_list(&self.enable_features)
     }
 
     pub fn has_task_killing(&self) -> bool {
@@ -351,7 +324,7 @@ impl Settings {
             default_role: self.mesos_role.clone(),
             has_secrets: self.has_secrets(),
             has_ephemeral_agents: self.ephemeral_agents,
-            ..Policy::default()
+            ..self.placement.policy()
         }
     }
 

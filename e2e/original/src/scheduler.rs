@@ -60,8 +60,8 @@ async fn find_master(url: &str) -> Result<String> {
 /// `MarathonSchedulerDriver.scala`.
 fn framework_info(settings: &Settings, id: Option<&String>) -> Value {
     let mut info = json!({
-        "name": variable("FRAMEWORK_NAME").unwrap_or_else(|| "marathon".to_owned()),
-        "user": variable("MESOS_USER").unwrap_or_else(|| "root".to_owned()),
+        "name": settings.framework_name,
+        "user": settings.user,
         "hostname": settings.hostname, "webui_url": format!("http://{}", settings.address()),
         "failover_timeout": 604_800, "checkpoint": true,
     });

@@ -24,11 +24,19 @@ pub struct Settings {
     pub hostname: String,
     pub port: String,
     pub role: String,
+    pub framework_name: String,
+    pub user: String,
 }
 
 /// A setting of the original, such as `HTTP_PORT`.
 pub fn variable(name: &str) -> Option<String> {
     std::env::var(format!("MARATHON_{name}")).ok()
+}
+
+fn own_user() -> Option<String> {
+    let output = std::process::Command::new("id").arg("-un").output().ok()?;
+    let name = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+    output.status.success().then_some(name)
 }
 
 impl Settings {
@@ -51,6 +59,10 @@ impl Settings {
                 .filter(|port| !port.contains(':'))
                 .unwrap_or_else(|| "8080".to_owned()),
             role: variable("MESOS_ROLE").unwrap_or_else(|| "*".to_owned()),
+            framework_name: variable("FRAMEWORK_NAME").unwrap_or_else(|| "marathon".to_owned()),
+            user: variable("MESOS_USER")
+                .or_else(own_user)
+                .unwrap_or_else(|| "root".to_owned()),
         })
     }
 

@@ -20,6 +20,8 @@ impl Views<'_> {
         if self.settings.role != "*" {
             info["marathon_config"]["mesos_role"] = json!(self.settings.role);
         }
+        info["marathon_config"]["framework_name"] = json!(self.settings.framework_name);
+        info["marathon_config"]["mesos_user"] = json!(self.settings.user);
         info
     }
 

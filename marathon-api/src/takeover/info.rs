@@ -1,6 +1,7 @@
 //! What an original says of itself in `/v2/info`: its version, its framework and its settings.
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 use super::obstacle::Obstacle;
 use crate::error::excerpt;
@@ -19,6 +20,33 @@ pub struct Info {
     pub framework: String,
     /// Its `--mesos_role`, unless that is `*`.
     pub role: Option<String>,
+    /// The other settings that its successor needs, too.
+    pub settings: ShownSettings,
+}
+
+/// Settings of an original that apps or clients depend on. Each is `None` if the original does not show it.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct ShownSettings {
+    /// The origins whose web pages can use the API.
+    pub access_control_allow_origin: Option<Vec<String>>,
+    /// How long tasks keep running without a Marathon, in seconds.
+    pub failover_timeout: Option<f64>,
+    /// The items of `--enable_features`.
+    pub features: Option<Vec<String>>,
+    /// The name of the framework.
+    pub framework_name: Option<String>,
+    /// The lowest service port that is assigned.
+    pub local_port_min: Option<u32>,
+    /// The end of the range of service ports.
+    pub local_port_max: Option<u32>,
+    /// The CNI network for `container/bridge`.
+    pub mesos_bridge_name: Option<String>,
+    /// The user that tasks run as.
+    pub mesos_user: Option<String>,
+    /// `Top` or `Off`.
+    pub new_group_enforce_role: Option<String>,
+    /// How long a task may take to start, in milliseconds.
+    pub task_launch_timeout: Option<u64>,
 }
 
 #[derive(Deserialize)]
@@ -29,11 +57,15 @@ pub(super) struct Response {
     #[serde(rename = "frameworkId")]
     framework_id: Option<String>,
     marathon_config: Config,
+    /// Only before 1.5.
+    event_subscriber: Option<IgnoredAny>,
 }
 
 #[derive(Deserialize)]
 struct Config {
-    failover_timeout: Option<f64>,
+    #[serde(flatten)]
+    shown: ShownSettings,
+    maintenance_mode: Option<bool>,
     executor: Option<String>,
     env_vars_prefix: Option<String>,
     default_network_name: Option<String>,
@@ -67,6 +99,7 @@ impl Info {
             )),
         }
         if let Some(seconds) = config
+            .shown
             .failover_timeout
             .filter(|seconds| *seconds < MIN_FAILOVER_SECONDS)
         {
@@ -75,18 +108,42 @@ impl Info {
                  least {MIN_FAILOVER_SECONDS}"
             )));
         }
-        for (flag, value) in [
-            ("executor", config.executor.filter(|executor| executor != "//cmd")),
-            ("env_vars_prefix", config.env_vars_prefix),
-            ("default_network_name", config.default_network_name),
+        let is_set = |value: Option<String>| value.is_some_and(|value| !value.is_empty());
+        for (flag, is_given, effect) in [
+            (
+                "executor",
+                is_set(config.executor.filter(|executor| executor != "//cmd")),
+                "tasks would run with Mesos' own executors",
+            ),
+            (
+                "env_vars_prefix",
+                is_set(config.env_vars_prefix),
+                "tasks would get their variables without the prefix",
+            ),
+            (
+                "default_network_name",
+                is_set(config.default_network_name),
+                "a container network without a name would be rejected",
+            ),
+            (
+                "event_subscriber",
+                info.event_subscriber.is_some(),
+                "no events would be sent to callback URLs",
+            ),
+            (
+                "disable_maintenance_mode",
+                config.maintenance_mode == Some(false),
+                "no task would be launched on an agent during its maintenance window",
+            ),
         ] {
-            if value.is_some_and(|value| !value.is_empty()) {
+            if is_given {
                 found.push(Obstacle::lasting(format!(
-                    "the original runs with --{flag}, which MesosCloud's Marathon does not support; make the apps independent of it, \
-                     and restart the original without it"
+                    "the original runs with --{flag}, which MesosCloud's Marathon does not support, so {effect}; make the apps and \
+                     clients independent of it, and restart the original without it"
                 )));
             }
         }
+        read.settings = config.shown;
         read
     }
 }

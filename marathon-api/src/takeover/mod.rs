@@ -18,7 +18,7 @@ mod original;
 mod report;
 
 pub use self::definition::read_definition;
-pub use self::info::Info;
+pub use self::info::{Info, ShownSettings};
 pub use self::mark::{MARK_NODE, Mark, Phase};
 pub use self::obstacle::Obstacle;
 pub use self::original::{Original, OriginalApp, OriginalGroup, Responses, obstacles};

@@ -12,7 +12,7 @@ mod volumes;
 use std::cell::LazyCell;
 use std::collections::HashSet;
 
-pub use self::policy::{AcceptedResources, Policy};
+pub use self::policy::{AcceptedResources, DEFAULT_BRIDGE, DEFAULT_SERVICE_PORTS, Policy};
 use self::report::{Cause, Report};
 pub use self::volumes::check_resident_update;
 use crate::app::App;

@@ -1,10 +1,16 @@
 //! The default and the rules that depend on a Marathon's settings and groups (`RoleSettings.scala`).
 
+use std::ops::Range;
 use std::time::Duration;
 
 use crate::app::{ANY_ROLE, App};
 use crate::error::{ValidationError, Violation, excerpt};
 use crate::id;
+
+/// The service ports that a Marathon assigns unless it has `--local_port_min` or `--local_port_max`.
+pub const DEFAULT_SERVICE_PORTS: Range<u32> = 10_000..20_000;
+/// The default of `--mesos_bridge_name`.
+pub const DEFAULT_BRIDGE: &str = "mesos-bridge";
 
 /// What one Marathon allows its apps. Like all rules, these do not apply to what a stored app has already.
 #[derive(Debug, Clone)]
@@ -19,6 +25,12 @@ pub struct Policy {
     pub default_resources: AcceptedResources,
     /// How long before an agent's maintenance no task is launched on it.
     pub draining_time: Duration,
+    /// The service ports that are assigned to apps that ask for any.
+    pub service_ports: Range<u32>,
+    /// Whether new top-level groups enforce their roles, unless they say otherwise.
+    pub new_groups_enforce_role: bool,
+    /// The CNI network that Mesos containers join in the mode `container/bridge`.
+    pub bridge_name: String,
 }
 
 /// Which resources of an offer a task can use.
@@ -41,6 +53,9 @@ impl Default for Policy {
             has_ephemeral_agents: false,
             default_resources: AcceptedResources::Any,
             draining_time: Duration::ZERO,
+            service_ports: DEFAULT_SERVICE_PORTS,
+            new_groups_enforce_role: false,
+            bridge_name: DEFAULT_BRIDGE.to_owned(),
         }
     }
 }
@@ -55,13 +70,16 @@ impl Policy {
         roles
     }
 
-    /// The role of an app whose definition names none. One that it has from an earlier setting stays, so that a client which sends the
-    /// same definition again restarts nothing.
+    /// The role of an app whose definition names none. An existing app keeps its role, because the default may have changed with a
+    /// setting or with its group's `enforceRole`, and a client that sends the same definition again must restart nothing.
     pub(super) fn role_of(&self, app: &str, present: Option<&App>, is_role_enforced: bool) -> String {
-        let is_from_earlier_setting = |role: &&str| !self.roles(app, false).contains(role);
         let kept = present.map(|present| present.role.as_str());
-        let kept = kept.filter(|role| !is_role_enforced && is_from_earlier_setting(role));
         kept.unwrap_or(self.roles(app, is_role_enforced)[0]).to_owned()
+    }
+
+    /// Whether an app is in a top-level group that enforces its role. `stored` returns the setting of a group, if the group exists.
+    pub fn is_role_enforced(&self, app: &str, stored: impl FnOnce(&str) -> Option<bool>) -> bool {
+        id::top_level_group(app).is_some_and(|group| stored(group).unwrap_or(self.new_groups_enforce_role))
     }
 
     /// Applies the rules of this policy alone.

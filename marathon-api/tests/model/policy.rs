@@ -51,7 +51,16 @@ fn an_app_has_the_default_role_that_of_its_group_or_the_one_that_it_had() {
             true,
             "prod",
         ),
-        (json!({"id": "/dev/a"}), Some("dev"), false, "prod"),
+        // `enforceRole` was switched on or off after the app was created.
+        (json!({"id": "/dev/a"}), Some("prod"), true, "prod"),
+        (json!({"id": "/dev/a"}), Some("dev"), false, "dev"),
+        (json!({"id": "/dev/a", "role": "dev"}), Some("prod"), true, "dev"),
+        (
+            json!({"id": "/dev/a", "role": "prod"}),
+            Some("dev"),
+            false,
+            "prod",
+        ),
         (json!({}), Some("*"), false, "*"),
         (json!({"role": "*"}), Some("*"), false, "*"),
         (json!({"role": "prod"}), Some("*"), false, "prod"),
@@ -87,6 +96,7 @@ fn settings_keep_out_new_volumes_and_secrets_but_not_stored_ones() {
         default_role: default_role.to_owned(),
         has_secrets,
         has_ephemeral_agents,
+        ..Policy::default()
     };
     let refusing = [
         (

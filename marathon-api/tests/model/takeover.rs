@@ -99,6 +99,13 @@ fn each_obstacle_is_named() {
         ),
         (config, "env_vars_prefix", json!("M_"), "--env_vars_prefix"),
         (config, "executor", json!("/bin/x"), "--executor"),
+        (config, "maintenance_mode", json!(false), "maintenance window"),
+        (
+            "/info",
+            "event_subscriber",
+            json!({"type": "http_callback"}),
+            "no events would be sent",
+        ),
     ] {
         for recorded in [NEW, OLD] {
             let mut recorded = at_rest(recorded);

@@ -3,14 +3,19 @@
 use serde_json::{Value, json};
 
 use crate::leader::leadership::Leader;
-use crate::settings::without_login;
+use crate::settings::{Settings, without_login};
 
 /// The version of the original whose API this is. Clients decide by it.
 const VERSION: &str = "1.11.24";
 
-/// Flags that do not exist here are shown with their defaults.
 pub async fn info_json(leader: &Leader) -> Value {
-    let settings = &leader.settings;
+    let framework = leader.state.lock().await.framework.clone();
+    describe(&leader.settings, framework.as_deref())
+}
+
+/// Flags that do not exist here are shown with their defaults. Those that the original does not show are left out.
+pub fn describe(settings: &Settings, framework: Option<&str>) -> Value {
+    let (policy, origins) = (settings.policy(), settings.allowed_origins().collect::<Vec<_>>());
     json!({
         "name": "marathon",
         "version": VERSION,
@@ -18,9 +23,9 @@ pub async fn info_json(leader: &Leader) -> Value {
         "buildref": concat!("MesosCloud ", env!("CARGO_PKG_VERSION")),
         "elected": true,
         "leader": settings.host_port(),
-        "frameworkId": leader.state.lock().await.framework,
+        "frameworkId": framework,
         "marathon_config": {
-            "access_control_allow_origin": null,
+            "access_control_allow_origin": (!origins.is_empty()).then_some(origins),
             "checkpoint": true,
             "decline_offer_duration": 120_000,
             "default_network_name": null,
@@ -35,19 +40,19 @@ pub async fn info_json(leader: &Leader) -> Value {
             "launch_token_refresh_interval": 30_000,
             "leader_proxy_connection_timeout_ms": settings.proxy_connect_timeout.as_millis(),
             "leader_proxy_read_timeout_ms": settings.proxy_read_timeout.as_millis(),
-            "local_port_max": 20_000,
-            "local_port_min": 10_000,
+            "local_port_max": policy.service_ports.end,
+            "local_port_min": policy.service_ports.start,
             "maintenance_mode": true,
             "master": without_login(&settings.master),
             "max_instances_per_offer": 5,
-            "mesos_bridge_name": "mesos-bridge",
+            "mesos_bridge_name": policy.bridge_name,
             "mesos_heartbeat_failure_threshold": 5,
             "mesos_heartbeat_interval": 15_000,
-            "mesos_leader_ui_url": null,
+            "mesos_leader_ui_url": settings.mesos_leader_ui_url,
             "mesos_role": settings.mesos_role,
             "mesos_user": settings.mesos_user,
             "min_revive_offers_interval": settings.revive_interval.as_millis(),
-            "new_group_enforce_role": "Off",
+            "new_group_enforce_role": if policy.new_groups_enforce_role { "Top" } else { "Off" },
             "offer_matching_timeout": 3000,
             "on_elected_prepare_timeout": 180_000,
             "reconciliation_initial_delay": 15_000,

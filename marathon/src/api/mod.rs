@@ -1,12 +1,12 @@
 //! Marathon's REST API. Only the leader serves it. Begin with [`routes`].
 
 mod app_route;
-mod app_update;
+pub mod app_update;
 mod apps;
 mod deployments;
 mod group_view;
 mod groups;
-mod info;
+pub mod info;
 mod json;
 mod media_type;
 mod output;

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::id;
 use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
 use mesoscloud_marathon_api::validate::Policy;
@@ -104,13 +103,13 @@ impl State {
     /// The state of a Marathon without apps.
     pub fn new(rules: Rules) -> Self {
         Self {
+            service_ports: ServicePorts::new(rules.policy.service_ports.clone()),
             rules,
             now: Timestamp::default(),
             framework: None,
             apps: BTreeMap::new(),
             groups: tree::only_root(),
             history: History::default(),
-            service_ports: ServicePorts::default(),
             tasks: Tasks::default(),
             unknown_tasks: UnknownTasks::default(),
             reservations: Reservations::default(),
@@ -151,8 +150,8 @@ impl State {
 
     /// Whether the top-level group of an app enforces its role.
     pub fn is_role_enforced(&self, app: &str) -> bool {
-        let group = id::top_level_group(app).and_then(|group| self.groups.get(group));
-        group.is_some_and(|group| group.enforce_role)
+        let stored = |group: &str| self.groups.get(group).map(|group| group.enforce_role);
+        self.policy().is_role_enforced(app, stored)
     }
 
     /// The tasks of one app.

@@ -9,6 +9,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+use super::cors::Cors;
 use crate::error::ApiError;
 use crate::settings::Settings;
 
@@ -25,6 +26,7 @@ pub struct Access {
     hostname: String,
     /// Where users open the page, which may be a proxy that does not pass this on.
     page: Option<Authority>,
+    pub cors: Cors,
 }
 
 impl Access {
@@ -36,6 +38,7 @@ impl Access {
             allowed_hosts: hosts.filter(|host| !host.is_empty()).collect(),
             hostname: normalize(&settings.hostname),
             page: authority_of(&settings.webui_url()),
+            cors: Cors::new(settings),
         }
     }
 
@@ -47,12 +50,13 @@ impl Access {
             let message = format!("the host '{host}' is not listed in --http_allowed_hosts");
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
-        if !request.method.is_safe() && self.is_cross_origin(headers) {
-            let message = "cross-origin requests cannot change anything. If this request came from Marathon's own web UI, the proxy in \
-                 front of Marathon must forward the Host header or set X-Forwarded-Host, or --webui_url must be the UI's address";
+        if !request.method.is_safe() && self.is_cross_origin(headers) && !self.cors.allows_change(request) {
+            let message = "cross-origin requests cannot change anything, unless --access_control_allow_origin names their origin. If \
+                 this request came from Marathon's own web UI, the proxy in front of Marathon must forward the Host header or set \
+                 X-Forwarded-Host, or --webui_url must be the UI's address";
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
-        if !self.has_credentials(headers) {
+        if !self.has_credentials(headers) && !self.cors.is_granted_preflight(request) {
             let message = "this Marathon requires a user name and a password";
             return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
         }
@@ -174,6 +178,42 @@ mod tests {
         ] {
             let found = status("--webui_url http://page.org/marathon", request);
             assert_eq!(found, expected, "{request}");
+        }
+    }
+
+    #[test]
+    fn pages_of_allowed_origins_can_change_things() {
+        const ASKS: &str = "OPTIONS access-control-request-method=PUT";
+        let listed = "http://a.org,https://b.org:8443";
+        let with_password = "http://a.org --http_credentials u:p";
+        for (allowed, request, origin, expected) in [
+            (listed, "POST", "http://a.org", 200),
+            (
+                listed,
+                "DELETE sec-fetch-site=cross-site",
+                "https://B.org:8443",
+                200,
+            ),
+            (listed, "POST", "https://a.org", 403),
+            (listed, "POST", "https://b.org", 403),
+            (listed, "PUT", "http://a.org.c.org", 403),
+            (listed, "PUT", "null", 403),
+            ("*", "PUT", "http://c.org", 200),
+            ("*", "POST content-type=application/json", "http://c.org", 200),
+            ("*", "POST content-type=text/plain", "http://c.org", 403),
+            (with_password, ASKS, "http://a.org", 200),
+            (with_password, ASKS, "http://c.org", 401),
+            (with_password, "OPTIONS", "http://a.org", 401),
+            (
+                with_password,
+                "PUT access-control-request-method=PUT",
+                "http://a.org",
+                401,
+            ),
+        ] {
+            let flags = format!("--access_control_allow_origin {allowed}");
+            let request = format!("{request} host=m origin={origin}");
+            assert_eq!(status(&flags, &request), expected, "{allowed}: {request}");
         }
     }
 

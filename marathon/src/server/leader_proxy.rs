@@ -81,7 +81,10 @@ impl LeaderProxy {
         peer: SocketAddr,
         request: Request<Body>,
     ) -> Response {
-        let mut response = self.admit(connection, peer, request).await.into_response();
+        let (parts, body) = request.into_parts();
+        let cors = self.access.cors.response_headers(&parts);
+        let mut response = self.admit(connection, peer, parts, body).await.into_response();
+        response.headers_mut().extend(cors);
         if response.status() == StatusCode::UNAUTHORIZED {
             response.headers_mut().insert(header::WWW_AUTHENTICATE, CHALLENGE);
         }
@@ -93,12 +96,15 @@ impl LeaderProxy {
         &self,
         connection: &Arc<Connection>,
         peer: SocketAddr,
-        request: Request<Body>,
+        parts: Parts,
+        body: Body,
     ) -> Result<Response, ApiError> {
-        let (parts, body) = request.into_parts();
         let endpoint = Endpoint::of(&parts);
         if !endpoint.is_public() {
             self.access.check(&parts)?;
+        }
+        if self.access.cors.is_granted_preflight(&parts) {
+            return Ok(StatusCode::NO_CONTENT.into_response());
         }
         let body = if endpoint.is_public() || parts.method.is_safe() {
             Bytes::new()

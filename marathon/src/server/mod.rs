@@ -3,6 +3,7 @@
 mod access;
 mod budget;
 pub mod connections;
+mod cors;
 mod forward;
 pub mod leader_proxy;
 pub mod listener;

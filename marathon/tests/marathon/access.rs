@@ -106,6 +106,40 @@ async fn leader_and_standby_reject_other_sites_and_wait_for_no_needless_body() {
 }
 
 #[tokio::test]
+async fn the_page_of_an_allowed_origin_can_use_the_api() {
+    const ALLOWED: &str = "http://dashboard.example";
+    let site = Mesos::shared().await.site().await;
+    let origins = format!("{ALLOWED}, http://second.example");
+    let marathon = site.start_at(free_port(), &[("MARATHON_ACCESS_CONTROL_ALLOW_ORIGIN", &origins)]);
+    marathon.wait_until_ready().await;
+    let app = r#"{"cmd": "true", "instances": 0}"#;
+    for (origin, method, body, status) in [
+        (ALLOWED, "OPTIONS", "", 204),
+        (ALLOWED, "GET", "", 404),
+        (ALLOWED, "PUT", app, 201),
+        ("http://other.example", "OPTIONS", "", 405),
+        ("http://other.example", "GET", "", 200),
+        ("http://other.example", "DELETE", "", 403),
+    ] {
+        let headers = [
+            ("origin", origin),
+            ("access-control-request-method", "PUT"),
+            ("access-control-request-headers", "content-type"),
+        ];
+        let reply = http::send(method, marathon.port, "/v2/apps/a", &headers, body).await;
+        let reply = reply.unwrap();
+        let granted = |what: &str| reply.header(&format!("access-control-allow-{what}"));
+        assert_eq!(reply.status, status, "{origin} {method}");
+        assert_eq!(granted("origin"), (origin == ALLOWED).then_some(ALLOWED));
+        assert_eq!(granted("headers"), (status == 204).then_some("content-type"));
+        assert_eq!(
+            granted("methods").is_some_and(|it| it.contains("PUT")),
+            status == 204
+        );
+    }
+}
+
+#[tokio::test]
 async fn the_metrics_port_serves_what_the_alerts_need_and_nothing_else() {
     let (site, port) = (Mesos::shared().await.site().await, free_port());
     let marathon = site.start_at(free_port(), &[("MARATHON_METRICS_PORT", &port.to_string())]);

@@ -10,7 +10,7 @@ use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::validate::{Policy, check_resident_update};
 
 use super::overlay::Overlay;
-use super::service_ports::{ServicePorts, keep_service_ports};
+use super::service_ports::ServicePorts;
 use super::size::json_size;
 use super::tree::{Group, ROOT, Tree, path_to_root};
 
@@ -138,7 +138,12 @@ impl<'a> Draft<'a> {
             if self.has_group(group) {
                 break;
             }
-            self.groups.insert(group, Group::default());
+            let is_top_level = group != ROOT && id::parent(group) == ROOT;
+            let new = Group {
+                enforce_role: is_top_level && self.policy.new_groups_enforce_role,
+                ..Group::default()
+            };
+            self.groups.insert(group, new);
             self.created_groups += 1;
         }
     }
@@ -154,7 +159,7 @@ impl<'a> Draft<'a> {
         let mut configured = Vec::new();
         for (old, app) in self.apps.changes_mut() {
             let is_restarted = self.restarted.contains(&app.id);
-            let is_same = old.is_some_and(|old| adopt(app, old));
+            let is_same = old.is_some_and(|old| adopt(app, old, ports));
             if !is_same || is_restarted {
                 version.clone_into(&mut app.version);
                 app.version_info = VersionInfo {
@@ -228,11 +233,11 @@ impl<'a> Draft<'a> {
 }
 
 /// Gives an app what Marathon has assigned to its `old` definition. Returns whether both then have the same configuration.
-fn adopt(app: &mut App, old: &App) -> bool {
+fn adopt(app: &mut App, old: &App, ports: &ServicePorts) -> bool {
     app.version.clone_from(&old.version);
     app.version_info.clone_from(&old.version_info);
     app.runs_like(old) || {
-        keep_service_ports(app, old);
+        ports.keep(app, old);
         app.runs_like(old)
     }
 }

@@ -88,8 +88,8 @@ impl Draft<'_> {
             definition.to_mut()["dependencies"] = absolute;
         }
         let app = App::replace(self.app(id), Some(id), &definition)?;
-        let group = id::top_level_group(id).and_then(|group| self.groups.get(group));
-        let is_role_enforced = group.is_some_and(|group| group.enforce_role);
+        let stored = |group: &str| self.groups.get(group).map(|group| group.enforce_role);
+        let is_role_enforced = self.policy.is_role_enforced(id, stored);
         let has_role = !definition["role"].is_null();
         self.put_app(self.policy.admit(app, self.app(id), has_role, is_role_enforced)?)
     }

@@ -249,6 +249,7 @@ impl State {
             resources: share.resources,
             secrets,
             is_role_enforced: self.is_role_enforced(&app.id),
+            bridge: &self.rules.policy.bridge_name,
         };
         let info = task_info(app, &task, launch);
         self.effects.launch_bytes += serde_json::to_vec(&info).map_or(0, |text| text.len());

@@ -10,16 +10,14 @@ use crate::mesos::{
     NetworkInfo, PortMappingInfo, Secret, VolumeInfo,
 };
 
-/// The name of the CNI network for `container/bridge` (`mesos_bridge_name`).
-const BRIDGE: &str = "mesos-bridge";
-
-/// The app's container in the words of Mesos.
+/// The app's container in the words of Mesos. `bridge` is the CNI network for `container/bridge`.
 pub fn container_info(
     app: &App,
     container: &Container,
     task: &Task,
     ports: &[Assigned<'_>],
     pull_config: Option<Secret>,
+    bridge: &str,
 ) -> ContainerInfo {
     let network = app.networks.first().filter(|_| !app.is_on_host_network());
     let mapped = ports.iter().filter(|_| network.is_some());
@@ -95,7 +93,7 @@ pub fn container_info(
         });
         info.mesos = Some(MesosInfo { image });
         info.network_infos.extend(network.map(|network| NetworkInfo {
-            name: name.unwrap_or_else(|| BRIDGE.to_owned()),
+            name: name.unwrap_or_else(|| bridge.to_owned()),
             ip_addresses: vec![Empty {}],
             labels: Labels::unless_empty(&network.labels),
             port_mappings,

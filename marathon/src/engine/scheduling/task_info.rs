@@ -25,6 +25,8 @@ pub struct Launch<'a> {
     pub secrets: TaskSecrets<'a>,
     /// Whether the app's top-level group enforces its role.
     pub is_role_enforced: bool,
+    /// The CNI network for `container/bridge`.
+    pub bridge: &'a str,
 }
 
 /// The `TaskInfo` of `task`, which belongs to `app`.
@@ -63,7 +65,7 @@ pub fn task_info(app: &App, task: &Task, launch: Launch<'_>) -> TaskInfo {
             .container
             .as_ref()
             .or(terminal.as_ref())
-            .map(|it| container_info(app, it, task, &ports, launch.secrets.pull_config())),
+            .map(|it| container_info(app, it, task, &ports, launch.secrets.pull_config(), launch.bridge)),
         health_check: check.map(|check| health_check(check, &ports)),
         kill_policy,
         labels: (&app.labels).into(),
@@ -196,7 +198,11 @@ mod tests {
         let ports = [31000, 31001];
         let task = json!({"id": "web.1", "app": "/web", "version": "", "slave": "S0", "host": "a", "attributes": {},
             "ports": ports[..app.host_ports().len()], "checks": [], "staged_at": "2016-04-01T12:00:00Z"});
-        json!(task_info(&app, &typed(task), Launch::default()))
+        let launch = Launch {
+            bridge: "cni0",
+            ..Launch::default()
+        };
+        json!(task_info(&app, &typed(task), launch))
     }
 
     #[test]
@@ -259,6 +265,11 @@ mod tests {
                 json!({"container": {"type": "MESOS", "portMappings": mapping}, "networks": [{"mode": "container/bridge"}]}),
                 "/container/network_infos/0/port_mappings/0",
                 mapped("udp"),
+            ),
+            (
+                json!({"container": {"type": "MESOS"}, "networks": [{"mode": "container/bridge"}]}),
+                "/container/network_infos/0/name",
+                json!("cni0"),
             ),
             // The container's own port, or that of the host.
             (

@@ -141,3 +141,26 @@ fn a_change_touches_only_what_it_changes_and_the_groups_around_that() {
     changed["groups"][7]["apps"] = json!([app("a")]);
     assert_eq!(touched(&mut marathon, &changed), ["/", "/g7", "/g7/b"]);
 }
+
+#[test]
+fn new_top_level_groups_can_enforce_their_roles_by_default() {
+    let mut marathon = Marathon::with(&json!({"groups": [{"id": "old"}]}));
+    marathon.state.rules.policy.new_groups_enforce_role = true;
+    // This decides the role of an app whose request creates its group.
+    let enforced = ["/a", "/old/a", "/new/inner/a"].map(|id| marathon.state.is_role_enforced(id));
+    assert_eq!(enforced, [false, false, true]);
+    let (plain, free) = (
+        json!({"apps": [app("a")]}),
+        json!({"apps": [app("a")], "enforceRole": false}),
+    );
+    for (group, update, role) in [
+        ("/old", &plain, "*"),
+        ("/new/inner", &plain, "new"),
+        ("/free", &free, "*"),
+    ] {
+        marathon.put(group, update).unwrap();
+        assert_eq!(marathon.state.apps[&format!("{group}/a")].role, role);
+    }
+    let enforcing = marathon.state.groups.iter().filter(|(_, it)| it.enforce_role);
+    assert_eq!(enforcing.map(|(id, _)| id).collect::<Vec<_>>(), ["/new"]);
+}

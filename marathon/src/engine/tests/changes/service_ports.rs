@@ -1,9 +1,11 @@
 //! Which service ports apps get.
 
 use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::validate::Policy;
 use serde_json::{Value, json};
 
 use super::{Marathon, app_with, steps, violation};
+use crate::engine::{Rules, State};
 
 fn with_ports(id: &str, ports: impl IntoIterator<Item = u16>) -> Value {
     let ports: Vec<Value> = ports.into_iter().map(|port| json!({"port": port})).collect();
@@ -52,4 +54,30 @@ fn no_app_is_left_without_a_port_but_one_that_was_can_be_scaled() {
     assert_eq!(steps(&marathon.put("/", &one_more).unwrap()), "");
     let scaled = marathon.change(|draft| assert!(draft.scale_app("/b", |_| 1)));
     assert_eq!(steps(&scaled.unwrap()), "Scale /b");
+}
+
+#[test]
+fn ports_come_from_the_configured_range_and_assigned_ones_stay() {
+    // An earlier release has assigned 10000, and 80 is the user's choice.
+    let mut marathon = Marathon::with(&json!({"apps": [with_ports("a", [0, 21_800, 80])]}));
+    let policy = Policy {
+        service_ports: 21_800..21_803,
+        ..Policy::default()
+    };
+    marathon.state = State::new(Rules {
+        policy,
+        ..Rules::default()
+    });
+    for (name, record) in &marathon.records {
+        marathon.state.restore(name, record).unwrap();
+    }
+    let mut put = |apps: &[Value]| marathon.put("/", &json!({"apps": apps}));
+    assert_eq!(steps(&put(&[with_ports("a", [0, 0, 80])]).unwrap()), "");
+    put(&[with_ports("a", [0, 0, 0]), with_ports("b", [0])]).unwrap();
+    assert_eq!(
+        violation(put(&[with_ports("c", [0])])),
+        "/: All ports in the range [21800-21803) are already in use"
+    );
+    let found = ["/a", "/b"].map(|id| marathon.state.apps[id].service_ports());
+    assert_eq!(found, [vec![10_000, 21_800, 21_801], vec![21_802]]);
 }
