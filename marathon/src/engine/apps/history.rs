@@ -3,10 +3,12 @@
 //! Each change leaves an [`Undo`] with what it replaced, so the history costs as much as the changes, not as the tree. A group's earlier
 //! version is its present state with the later changes undone. If one of them is no longer known, neither is that version.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::shared::Shared;
+use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::size::json_size;
@@ -17,6 +19,9 @@ pub const MAX_VERSIONS: usize = 25;
 /// How many changes are kept in all, and how large they can be together as JSON. Beyond that, the oldest are forgotten.
 pub const MAX_CHANGES: usize = 5000;
 pub const MAX_BYTES: usize = 8 << 20;
+/// For how many days a group's rollback can bring back a deleted app. Its definitions then expire, because their variables may be secret.
+pub const DELETED_APP_DAYS: u64 = 7;
+const DELETED_APP_RETENTION: Duration = Duration::from_secs(DELETED_APP_DAYS * 24 * 3600);
 
 /// The groups and apps that one change touched, as they were before it. `None` is one that did not exist.
 #[derive(Debug, Serialize, Deserialize)]
@@ -24,7 +29,16 @@ pub struct Undo {
     /// The version that the change led to.
     version: String,
     groups: Vec<(String, Option<Group>)>,
-    apps: Vec<(String, Option<Shared<App>>)>,
+    apps: Vec<(String, Definition)>,
+}
+
+/// An app before a change.
+#[derive(Debug, Serialize, Deserialize)]
+enum Definition {
+    /// An older release cannot read a change with this variant and discards it, so it offers no incomplete version either.
+    Expired,
+    #[serde(untagged)]
+    Known(Option<Shared<App>>),
 }
 
 #[derive(Debug, Default)]
@@ -71,10 +85,11 @@ impl History {
         } else {
             self.forget_changes()
         };
+        let apps = replaced(&original.apps, &target.apps).into_iter();
         let undo = Undo {
             version: version.to_owned(),
             groups: replaced(&original.groups, &target.groups),
-            apps: replaced(&original.apps, &target.apps),
+            apps: apps.map(|(id, app)| (id, Definition::Known(app))).collect(),
         };
         let mut unlisted = BTreeSet::new();
         for (id, _) in &undo.groups {
@@ -104,6 +119,42 @@ impl History {
         std::mem::take(&mut self.changes).into_keys().collect()
     }
 
+    /// Removes all definitions of the apps that were deleted [`DELETED_APP_DAYS`] ago. `apps` are the present ones. Returns the versions of
+    /// the changes that contained them.
+    pub fn expire(&mut self, apps: &BTreeMap<String, Shared<App>>, now: Timestamp) -> Vec<String> {
+        // Going back in time: whether an app was absent after the change, or its next definition has expired.
+        let mut deleted: HashMap<&str, bool> = HashMap::new();
+        let mut due: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        for (version, (undo, _)) in self.changes.iter().rev() {
+            let is_old = version
+                .parse()
+                .is_ok_and(|at| now.since(at) >= DELETED_APP_RETENTION);
+            for (index, (id, definition)) in undo.apps.iter().enumerate() {
+                let is_deleted = deleted.entry(id).or_insert_with(|| !apps.contains_key(id));
+                // If none of the app's groups lists the change, its deletion may be forgotten, and no rollback needs the definition.
+                let is_needed = || path_to_root(id).any(|group| self.versions(group).contains(version));
+                match definition {
+                    Definition::Known(Some(_)) if is_old && (*is_deleted || !is_needed()) => {
+                        due.entry(version.clone()).or_default().push(index);
+                        *is_deleted = true;
+                    }
+                    Definition::Known(Some(_)) => *is_deleted = false,
+                    Definition::Known(None) | Definition::Expired => *is_deleted = true,
+                }
+            }
+        }
+        for (version, indexes) in &due {
+            if let Some((mut undo, size)) = self.changes.remove(version) {
+                self.bytes -= size;
+                for index in indexes {
+                    undo.apps[*index].1 = Definition::Expired;
+                }
+                self.insert(undo);
+            }
+        }
+        due.into_keys().collect()
+    }
+
     fn is_listed(&self, version: &str) -> bool {
         let mut groups = self.change(version).into_iter().flat_map(|undo| &undo.groups);
         groups.any(|(id, _)| self.versions(id).iter().any(|listed| listed == version))
@@ -126,12 +177,22 @@ impl History {
             let count = versions.iter().position(|listed| listed.as_str() <= version)?;
             Some(&versions[..count])
         })?;
+        let mut expired = BTreeSet::new();
         for version in later {
             let undo = self.change(version)?;
-            put_back(&mut present.groups, &undo.groups, group);
-            put_back(&mut present.apps, &undo.apps, group);
+            for (id, old) in undo.groups.iter().filter(|(id, _)| is_within(id, group)) {
+                put_back(&mut present.groups, id, old.as_ref());
+            }
+            for (id, old) in undo.apps.iter().filter(|(id, _)| is_within(id, group)) {
+                if let Definition::Known(old) = old {
+                    put_back(&mut present.apps, id, old.as_ref());
+                    expired.remove(id);
+                } else {
+                    expired.insert(id);
+                }
+            }
         }
-        Some(present)
+        expired.is_empty().then_some(present)
     }
 }
 
@@ -144,11 +205,9 @@ fn replaced<T: Clone>(
     ids.map(|id| (id.clone(), original.get(id).cloned())).collect()
 }
 
-fn put_back<T: Clone>(map: &mut BTreeMap<String, T>, replaced: &[(String, Option<T>)], group: &str) {
-    for (id, old) in replaced.iter().filter(|(id, _)| is_within(id, group)) {
-        match old {
-            Some(old) => map.insert(id.clone(), old.clone()),
-            None => map.remove(id),
-        };
-    }
+fn put_back<T: Clone>(map: &mut BTreeMap<String, T>, id: &str, old: Option<&T>) {
+    match old {
+        Some(old) => map.insert(id.to_owned(), old.clone()),
+        None => map.remove(id),
+    };
 }

@@ -8,7 +8,7 @@ use mesoscloud_marathon_api::app::App;
 use super::operations::unknown_deployment;
 use crate::engine::apps::deployment::Deployment;
 use crate::engine::apps::draft::Draft;
-use crate::engine::apps::history::{MAX_BYTES, MAX_CHANGES, MAX_VERSIONS};
+use crate::engine::apps::history::{DELETED_APP_DAYS, MAX_BYTES, MAX_CHANGES, MAX_VERSIONS};
 use crate::engine::apps::tree::{Group, ROOT, Tree, below, is_within};
 use crate::engine::effects::Key;
 use crate::engine::state::State;
@@ -54,6 +54,12 @@ impl State {
         }
     }
 
+    /// Removes the definitions of apps that were deleted long ago from the groups' versions.
+    pub(super) fn expire_history(&mut self) {
+        let changes = self.history.expire(&self.apps, self.now);
+        self.effects.changed.extend(changes.into_iter().map(Key::History));
+    }
+
     /// A group with everything in it, as it was in this version.
     pub fn group_in_version(&self, id: &str, version: &str) -> Result<Tree, ApiError> {
         for key in self.unreadable.keys() {
@@ -77,7 +83,8 @@ impl State {
             Some(_) => format!("Group '{id}' does not exist in version {version}"),
             None => format!(
                 "Group '{id}' is not available in version {version}. Marathon keeps the last {MAX_VERSIONS} versions of a group, at most \
-                 {MAX_CHANGES} changes or {} MiB in all, and none from a release that did not support group rollbacks",
+                 {MAX_CHANGES} changes or {} MiB in all, none with an app that was deleted more than {DELETED_APP_DAYS} days ago, and \
+                 none from a release that did not support group rollbacks",
                 MAX_BYTES >> 20
             ),
         };

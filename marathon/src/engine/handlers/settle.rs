@@ -47,6 +47,7 @@ impl State {
         }
         if self.reviewed_at.is_none_or(|at| now.since(at) >= REVIEW_INTERVAL) {
             self.reviewed_at = Some(now);
+            self.expire_history();
             self.touched.extend(self.apps.keys().cloned());
             self.touched.extend(self.tasks.apps().cloned());
         }

@@ -1,7 +1,9 @@
 //! Earlier versions of groups are exact, or not available.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use mesoscloud_marathon_api::stored::record::decode;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -24,6 +26,21 @@ impl Marathon {
     fn is_available(&self, group: &str, version: &str) -> bool {
         self.state.group_in_version(group, version).is_ok()
     }
+
+    fn wait_days(&mut self, days: u64) {
+        self.state.now = self.state.now + Duration::from_secs(days * 24 * 3600);
+        self.state.tick();
+        self.store();
+    }
+
+    fn stores(&self, text: &str) -> bool {
+        let mut records = self.records.values().map(|it| decode::<Value>(it).unwrap());
+        records.any(|record| record.to_string().contains(text))
+    }
+}
+
+fn with_password(id: &str, password: &str) -> Value {
+    app_with(id, json!({"env": {"PASSWORD": password}}))
 }
 
 fn part(tree: &Tree, group: &str) -> Tree {
@@ -132,6 +149,65 @@ fn a_deleted_group_can_be_brought_back() {
         .change(|draft| draft.restore_group("/g", earlier))
         .unwrap();
     assert!(marathon.state.apps.contains_key("/g/a"));
+}
+
+#[test]
+fn the_definitions_of_a_deleted_app_expire_a_week_after_its_deletion() {
+    for is_created_again in [false, true] {
+        let mut marathon = Marathon::with(&json!({"groups": [{"id": "shop"}]}));
+        let mut versions = vec![marathon.state.version().to_owned()];
+        for password in ["first", "second"] {
+            let shop = json!({"id": "shop", "apps": [with_password("db", &format!("deleted-{password}"))]});
+            let other = json!({"id": "other", "apps": [with_password("db", password)]});
+            let change = marathon.put("/", &json!({"groups": [shop, other]}));
+            versions.push(change.unwrap().version);
+        }
+        marathon.wait_days(30);
+        versions.push(marathon.put("/shop", &json!({"apps": []})).unwrap().version);
+        if is_created_again {
+            marathon.put("/shop", &json!({"apps": [app("db")]})).unwrap();
+        }
+        let available = |marathon: &Marathon, group| -> Vec<bool> {
+            let versions = versions.iter();
+            versions.map(|it| marathon.is_available(group, it)).collect()
+        };
+
+        marathon.wait_days(6);
+        assert_eq!(available(&marathon, "/shop"), [true; 4]);
+        assert!(marathon.stores("deleted-first") && marathon.stores("deleted-second"));
+
+        marathon.wait_days(1);
+        assert!(!marathon.stores("deleted-"));
+        for _ in 0..2 {
+            assert_eq!(available(&marathon, "/shop"), [true, false, false, true]);
+            assert_eq!(available(&marathon, "/"), [true, false, false, true]);
+            assert_eq!(available(&marathon, "/other"), [false, true, true, true]);
+            marathon.elect();
+        }
+    }
+}
+
+#[test]
+fn the_definitions_of_a_deleted_app_expire_even_if_its_deletion_is_forgotten() {
+    let mut marathon = Marathon::with(&json!({}));
+    for password in ["deleted-first", "second"] {
+        let shop = json!({"id": "shop", "apps": [with_password("db", password)]});
+        let quiet = json!({"id": "quiet", "apps": [app_with("a", json!({"mem": password.len()}))]});
+        marathon.put("/", &json!({"groups": [shop, quiet]})).unwrap();
+    }
+    marathon.put("/shop", &json!({"apps": []})).unwrap();
+    for index in 0..=MAX_VERSIONS {
+        let apps = [with_password("db", &index.to_string())];
+        marathon.put("/shop", &json!({"apps": apps})).unwrap();
+    }
+    marathon.store();
+    assert!(marathon.stores("deleted-"));
+    marathon.wait_days(8);
+    assert!(!marathon.stores("deleted-"));
+    for group in ["/shop", "/quiet"] {
+        let mut versions = marathon.state.history.versions(group).iter();
+        assert!(versions.all(|version| marathon.is_available(group, version)));
+    }
 }
 
 #[test]
