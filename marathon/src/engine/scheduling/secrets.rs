@@ -12,6 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::ContainerKind;
 use mesoscloud_marathon_api::error::excerpt;
+use serde_json::{Map, Value};
 
 use crate::mesos::{CommandInfo, Secret, SecretData, Variable};
 
@@ -31,6 +32,8 @@ pub struct SecretValue {
     bytes: Vec<u8>,
     /// Whether a variable can contain it.
     is_text: bool,
+    /// Whether Mesos can parse it as Docker's `config.json`. Otherwise a task's status would quote a part of it.
+    is_docker_config: bool,
     /// A format for which `printf` writes it.
     format: String,
 }
@@ -54,11 +57,20 @@ impl From<Vec<u8>> for SecretValue {
         }
         let is_text = !bytes.contains(&0) && str::from_utf8(&bytes).is_ok();
         Self {
+            is_docker_config: is_docker_config(&bytes),
             bytes,
             is_text,
             format,
         }
     }
+}
+
+/// Mesos expects an object for each registry, below `auths` or, in the older format, at the top level (`docker/spec.cpp`).
+fn is_docker_config(bytes: &[u8]) -> bool {
+    serde_json::from_slice::<Map<String, Value>>(bytes).is_ok_and(|config| {
+        let registries = config.get("auths").and_then(Value::as_object).unwrap_or(&config);
+        registries.values().all(Value::is_object)
+    })
 }
 
 /// The result of reading each source: its value, or why it has none.
@@ -105,7 +117,16 @@ impl Secrets {
         for (path, name) in app.secret_files() {
             secrets.files.push((path, self.value(app, name)?));
         }
-        secrets.pull_config = app.pull_secret().map(|name| self.value(app, name)).transpose()?;
+        if let Some(name) = app.pull_secret() {
+            let value = self.value(app, name)?;
+            if !value.is_docker_config {
+                return Err(format!(
+                    "the secret {} is not a Docker config.json: pullConfig needs a JSON object whose auths has an object for each registry",
+                    excerpt(name)
+                ));
+            }
+            secrets.pull_config = Some(value);
+        }
         let variables = secrets.variables.iter().map(|(_, value)| value.bytes.as_slice());
         let files = secrets.files.iter().map(|(_, value)| value.format.as_bytes());
         let values = variables.chain(files);
@@ -211,7 +232,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
     use std::process::Command;
 
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
     use crate::engine::scheduling::task_info::{Launch, task_info};
@@ -277,6 +298,35 @@ mod tests {
             let file = sandbox.path().join(path);
             assert_eq!(std::fs::read(&file).unwrap(), content);
             assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+        }
+    }
+
+    #[test]
+    fn a_pull_config_that_mesos_would_quote_in_an_error_is_held_back() {
+        let docker = json!({"image": "i", "pullConfig": {"secret": "s"}});
+        let app = app(json!({"container": {"type": "MESOS", "docker": docker}}));
+        for (text, is_valid) in [
+            (
+                r#"{"auths": {"r": {"auth": "hunter2"}}, "credsStore": "x"}"#,
+                true,
+            ),
+            ("{\"r\": {\"auth\": \"hunter2\"}}\n", true),
+            ("{}", true),
+            (r#"{"auths": {"r" {"auth": "hunter2"}}}"#, false),
+            (r#"{"auths": {}} hunter2"#, false),
+            (r#"{"auths": {"r": "hunter2"}}"#, false),
+            (r#"{"auths": "hunter2"}"#, false),
+            (r#"{"auth": "hunter2"}"#, false),
+            (r#"["hunter2"]"#, false),
+            (r#""hunter2""#, false),
+            ("hunter2", false),
+            ("", false),
+        ] {
+            let error = secrets(Ok(text.into())).of(&app).err();
+            assert_eq!(error.is_none(), is_valid, "{text}");
+            if let Some(error) = error {
+                assert!(error.starts_with("the secret s is not") && !error.contains("hunter2"));
+            }
         }
     }
 
