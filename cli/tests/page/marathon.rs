@@ -295,6 +295,95 @@ async fn an_app_is_rolled_back_a_task_is_killed_and_a_deployment_is_stopped() ->
 }
 
 #[tokio::test]
+async fn a_dialog_names_the_apps_whose_volumes_it_destroys() -> Result {
+    let volume = json!({"containerPath": "data", "mode": "RW", "persistent": {"size": 10}});
+    let resident = json!({"container": {"type": "MESOS", "volumes": [volume]}, "residency": {}});
+    let apps = [
+        app("/shop/new-db", 1, &resident),
+        app("/shop/old-db", 1, &resident),
+        app("/shop/web", 1, &json!({})),
+    ];
+    let playback = marathon(&apps).await?;
+    let deployment = |id: &str, actions: &[(&str, &str)]| {
+        let steps = actions
+            .iter()
+            .map(|(action, app)| json!({"actions": [{"action": action, "app": app}]}));
+        json!({
+            "id": id, "version": apps[0]["version"], "affectedApps": actions.iter().map(|(_, app)| app).collect::<Vec<_>>(),
+            "steps": steps.collect::<Vec<_>>(), "currentActions": [], "currentStep": actions.len(), "totalSteps": actions.len(),
+        })
+    };
+    let (start, restart) = ("StartApplication", "RestartApplication");
+    let deployments = [
+        deployment("a", &[(start, "/shop/new-db"), (restart, "/shop/old-db")]),
+        deployment("b", &[(start, "/shop/web")]),
+        // The list of apps can be a moment older than that of deployments.
+        deployment("c", &[(start, "/unlisted")]),
+    ];
+    playback.prepare("GET /v2/deployments", 200, json!(deployments));
+    let mut page = Page::open(&playback.url).await?;
+    for (id, button, expected) in [
+        ("/shop/new-db", "Roll back …", vec!["/shop/new-db"]),
+        ("/shop/web", "Roll back …", vec![]),
+        ("/unlisted", "Roll back …", vec!["/unlisted"]),
+        ("/shop/new-db", "Stop …", vec![]),
+        ("/shop/old-db", "Delete …", vec!["/shop/old-db"]),
+        ("/shop/web", "Delete …", vec![]),
+        ("/shop", "Delete group …", vec!["/shop/new-db", "/shop/old-db"]),
+    ] {
+        if id == "/unlisted" {
+            page.evaluate("location.hash = '/'").await?;
+            let button = "document.getElementById('deployment:c')?.querySelector('button:last-child')";
+            page.wait_until(button).await?;
+            page.evaluate(&format!("{button}.click()")).await?;
+        } else {
+            page.evaluate(&format!("location.hash = '{id}'")).await?;
+            page.wait_until(&format!("document.title === 'Marathon: {id}'"))
+                .await?;
+            page.click(button).await?;
+        }
+        let named = "[...document.querySelectorAll('dialog .volumes li')].map(e => e.innerText)";
+        assert_eq!(page.evaluate(named).await?, json!(expected), "{button} of {id}");
+        let warns = page.evaluate(&shows("will be destroyed")).await?;
+        assert_eq!(warns, !expected.is_empty(), "{button} of {id}");
+        page.click("Cancel").await?;
+        page.wait_until("!document.querySelector('dialog')").await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_last_kill_is_shown_and_is_no_part_of_the_definition() -> Result {
+    let kill = json!({
+        "taskId": "web.1", "host": "node", "version": "2026-01-01T00:00:00.000Z", "reason": "ScaleDown", "message": MARKUP,
+        "timestamp": "2026-01-02T00:00:00.000Z",
+    });
+    let apps = [
+        app("/web", 1, &json!({"lastTaskKill": kill})),
+        app("/quiet", 1, &json!({})),
+    ];
+    let playback = marathon(&apps).await?;
+    let mut page = Page::open(&format!("{}#/web", playback.url)).await?;
+    page.wait_until(&shows("Last kill: scale down")).await?;
+    let notice = page.evaluate("document.getElementById('kill').innerText").await?;
+    let notice = notice.as_str().unwrap_or_default();
+    assert!(
+        notice.contains("ago on node") && notice.contains(MARKUP),
+        "{notice}"
+    );
+    page.click("Edit …").await?;
+    let is_edited = "'lastTaskKill' in JSON.parse(document.querySelector('textarea').value)";
+    assert_eq!(page.evaluate(is_edited).await?, false);
+    page.click("Cancel").await?;
+    page.wait_until("!document.querySelector('dialog')").await?;
+    page.click("Output").await?;
+    page.wait_until(&shows("web.1")).await?;
+    page.evaluate("location.hash = '/quiet'").await?;
+    page.wait_until("document.title === 'Marathon: /quiet' && !document.getElementById('kill')")
+        .await
+}
+
+#[tokio::test]
 async fn the_links_of_the_original_and_of_this_page_lead_to_their_apps() -> Result {
     let tasks =
         json!({"tasks": [{"id": "shop_web.1", "host": "node"}, {"id": "shop_web.2", "host": "node"}]});

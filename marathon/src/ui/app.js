@@ -52,10 +52,20 @@ const taskRow = (app, task, unready, isLinked) => {
   );
 };
 
-/** Why an app waits, and how its last task failed. */
+/** What has happened to a task, and when. */
+const taskNotice = (id, style, title, { timestamp, host, message, state, taskId }) =>
+  element(
+    `div.notice.${style}`,
+    { id },
+    element("p", {}, element("b", {}, title), element("span.dim", {}, " ", ago(timestamp), host && ` on ${host}`)),
+    element("p", {}, message || state),
+    taskId && element("button", { type: "button", onclick: () => showOutput(taskId) }, "Output"),
+  );
+
+/** Why an app waits, how its last task failed, and why its last task was killed. */
 const notices = app => {
   const entry = state.queue.get(app.id);
-  const failure = app.lastTaskFailure;
+  const { lastTaskFailure: failure, lastTaskKill: kill } = app;
   const startNow = () => call("DELETE", `queue/${pathOf(app.id)}/delay`).finally(refreshSoon);
   const waiting = entry && isHeld(entry) && reasonsToWait(app, entry);
   return [
@@ -67,19 +77,8 @@ const notices = app => {
         waiting[1].map(sentence => element("p", {}, sentence)),
         entry.delay?.timeLeftSeconds > 0 && element("button", { type: "button", onclick: startNow }, "Start now"),
       ),
-    failure &&
-      element(
-        "div.notice.bad",
-        { id: "failure" },
-        element(
-          "p",
-          {},
-          element("b", {}, "Last failure"),
-          element("span.dim", {}, " ", ago(failure.timestamp), failure.host && ` on ${failure.host}`),
-        ),
-        element("p", {}, failure.message || failure.state),
-        failure.taskId && element("button", { type: "button", onclick: () => showOutput(failure.taskId) }, "Output"),
-      ),
+    failure && taskNotice("failure", "bad", "Last failure", failure),
+    kill && taskNotice("kill", "info", `Last kill: ${kill.reason.replace(/\B[A-Z]/g, " $&").toLowerCase()}`, kill),
   ];
 };
 

@@ -8,7 +8,7 @@ const FIELDS = [
   ["Memory, MB", "mem", "number"],
 ];
 /** What Marathon adds to a definition. */
-const ADDED = /^(version|versionInfo|deployments|tasks.*|taskStats|lastTaskFailure|readinessCheckResults)$/;
+const ADDED = /^(version|versionInfo|deployments|tasks.*|taskStats|lastTaskFailure|lastTaskKill|readinessCheckResults)$/;
 /** Marathon's words for common mistakes. */
 const MISTAKES = {
   "error.expected.jsnumber": "must be a number",

@@ -89,15 +89,34 @@ const suspend = app =>
     send: force => change(app, force, { instances: 0 }),
   });
 
+const appList = ids =>
+  element(
+    "ul.affected",
+    {},
+    ids.map(id => element("li", {}, element("code", {}, id))),
+  );
+
+/** The ids of the apps that have persistent volumes. An app that the page has not read yet may have some. */
+const withVolumes = ids => {
+  const hasVolumes = new Map(state.apps.map(app => [app.id, Boolean(app.container?.volumes?.some(volume => volume.persistent))]));
+  return ids.filter(id => hasVolumes.get(id) ?? true);
+};
+
+/** Every dialog that deletes apps shows this warning for those with persistent volumes. */
+const volumeWarning = ids =>
+  ids.length > 0 &&
+  element(
+    "div.notice.bad.volumes",
+    {},
+    element("p", {}, element("b", {}, "All data in the persistent volumes of these apps will be destroyed:")),
+    appList(ids),
+  );
+
 /** Asks before an app, or a group with all its apps, is deleted. */
 const remove = (id, apps) => {
   const isGroup = apps[0]?.id !== id;
   const tasks = apps.reduce((sum, app) => sum + (app.tasksRunning ?? 0), 0);
-  const names = element(
-    "ul.affected",
-    {},
-    apps.map(app => element("li", {}, element("code", {}, app.id))),
-  );
+  const ids = apps.map(app => app.id);
   openForm({
     title: `Delete ${isGroup ? "the group " : ""}${id}?`,
     action: `Delete ${isGroup ? plural(apps.length, "app") : "app"}`,
@@ -110,8 +129,8 @@ const remove = (id, apps) => {
           ? `These apps will be deleted, with ${plural(tasks, "running task")}:`
           : `The app will be deleted, with ${plural(tasks, "running task")}.`,
       ),
-      isGroup && names,
-      apps.some(app => app.residency) && element("p", {}, "All data in persistent volumes will be destroyed."),
+      isGroup && appList(ids),
+      volumeWarning(withVolumes(ids)),
       element("p", {}, "This cannot be undone."),
     ],
     send: async force => {
@@ -121,17 +140,22 @@ const remove = (id, apps) => {
   });
 };
 
-const rollBack = deployment =>
+const rollBack = deployment => {
+  const actions = (deployment.steps ?? []).flatMap(step => step.actions);
+  const created = actions.filter(({ action }) => action === "StartApplication").map(({ app }) => app);
+  const destroyed = withVolumes(created);
   openForm({
     title: "Roll back this deployment?",
     action: "Roll back",
-    content: element(
-      "p",
-      {},
-      `${listed(deployment.affectedApps ?? [], 9)}: the apps return to their previous definitions. New apps are deleted.`,
-    ),
+    style: destroyed.length ? "danger" : "primary",
+    content: [
+      element("p", {}, `${listed(deployment.affectedApps ?? [], 9)}: the apps return to their previous definitions.`),
+      created.length > 0 && element("p", {}, `New apps will be deleted: ${listed(created, 9)}.`),
+      volumeWarning(destroyed),
+    ],
     send: () => call("DELETE", `deployments/${deployment.id}`),
   });
+};
 
 const stopDeployment = deployment =>
   openForm({
