@@ -267,6 +267,14 @@ impl App {
         self.ports().iter().map(|port| port.service).collect()
     }
 
+    /// The service port of each port, to change it.
+    pub fn service_ports_mut(&mut self) -> impl Iterator<Item = &mut u16> {
+        let container = self.container.as_mut();
+        let mappings = container.and_then(|container| container.port_mappings.as_mut());
+        let mapped = mappings.into_iter().flatten().map(|it| &mut it.service_port);
+        mapped.chain(self.port_definitions.iter_mut().flatten().map(|it| &mut it.port))
+    }
+
     /// The host ports that each task needs. 0 means any free port. A fixed one can occur twice, for TCP and for UDP.
     pub fn host_ports(&self) -> Vec<u16> {
         self.ports().iter().filter_map(|port| port.host).collect()

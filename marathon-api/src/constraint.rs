@@ -83,6 +83,13 @@ impl Constraint {
             .is_some_and(|source| pattern::matches(source, text).unwrap_or(self.operator == Operator::Unlike))
     }
 
+    /// Removes an empty value that the operator does not accept. Early versions allow it, and it means nothing.
+    pub(crate) fn drop_empty_value(&mut self) {
+        if matches!(self.operator, Operator::Unique | Operator::GroupBy) {
+            self.value.take_if(|value| value.is_empty());
+        }
+    }
+
     /// Why a new constraint cannot be like this (`SchedulingValidation.scala`).
     pub(crate) fn problem(&self) -> Option<String> {
         let has_number = self.number().is_some_and(|number| i32::try_from(number).is_ok());

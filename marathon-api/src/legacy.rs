@@ -6,10 +6,22 @@ use serde_json::{Map, Value, json};
 
 use crate::error::{ValidationError, Violation};
 
-/// Files that Mesos unpacks, unless `fetch` says otherwise.
+/// The endings of files in `uris` that every version has Mesos unpack.
 const ARCHIVES: [&str; 7] = [".tgz", ".tar.gz", ".tbz2", ".tar.bz2", ".txz", ".tar.xz", ".zip"];
 
-fn list<'a>(value: &'a Value, field: &str) -> &'a [Value] {
+/// Whether 1.1 has Mesos unpack a file in `uris`.
+pub fn is_archive_in_1_1(uri: &str) -> bool {
+    ARCHIVES.iter().any(|end| uri.ends_with(end))
+}
+
+/// Whether 1.11 has Mesos unpack a file in `uris`. It knows more endings, and ignores the query (`FetchUri.scala`).
+pub fn is_archive_in_1_11(uri: &str) -> bool {
+    let path = uri.split(['?', '#']).next().unwrap_or_default();
+    is_archive_in_1_1(path) || [".tar", ".gz"].iter().any(|end| path.ends_with(end))
+}
+
+/// The items of a field, or none if it is no list.
+pub fn list<'a>(value: &'a Value, field: &str) -> &'a [Value] {
     value[field].as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
@@ -124,7 +136,7 @@ pub fn convert(app: &mut Value) {
         return;
     };
     let file = |uri: &Value| {
-        let is_archive = |uri: &str| ARCHIVES.iter().any(|end| uri.ends_with(end));
+        let is_archive = |uri: &str| is_archive_in_1_1(uri) || is_archive_in_1_11(uri);
         json!({"uri": uri, "extract": uri.as_str().is_some_and(is_archive)})
     };
     replace_short_form(fields, "uris", "fetch", file);

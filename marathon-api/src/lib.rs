@@ -8,7 +8,8 @@
 //! A request becomes an app in three steps:
 //!
 //! 1. The [`schema`] rejects unsupported features and JSON of the wrong shape.
-//! 2. [`app::App::read`] or [`app::App::replace`] converts older forms, and fills in defaults.
+//! 2. [`app::App::read`] or [`app::App::replace`] converts older forms, and fills in defaults. A stored app keeps the
+//!    defaults that an earlier version gave it.
 //! 3. [`validate::check_app`] applies the rules, except for those that the stored app breaks already.
 //!
 //! A Marathon then applies its [`validate::Policy`]: the default and the rules that depend on its settings.
@@ -20,6 +21,7 @@ pub mod app;
 pub mod beginning;
 pub mod constraint;
 pub mod definition;
+mod earlier;
 pub mod error;
 pub mod id;
 mod legacy;

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use std::hash::Hash;
 
 use crate::app::App;
+use crate::constraint::Constraint;
 use crate::definition::{
     CheckProtocol, Container, ContainerKind, HealthCheck, Limit, Network, NetworkMode, PortDefinition,
     PortMapping, Residency,
@@ -12,7 +13,7 @@ use crate::definition::{
 use crate::id;
 
 /// The name of the port that an app has if it declares none.
-const DEFAULT_PORT_NAME: &str = "default";
+pub const DEFAULT_PORT_NAME: &str = "default";
 
 /// Brings an app into its normal form.
 pub fn normalize(app: &mut App) {
@@ -34,6 +35,7 @@ pub fn normalize(app: &mut App) {
         volume.mode = volume.mode.filter(|_| volume.secret.is_none());
     }
     app.residency = app.is_resident().then(Residency::default);
+    app.constraints.iter_mut().for_each(Constraint::drop_empty_value);
     // These are sets in the original.
     deduplicate(&mut app.constraints);
     deduplicate(&mut app.dependencies);
@@ -67,7 +69,9 @@ pub fn keep_stored_form(app: &mut App, stored: &App) {
     if app.readiness_checks == normal.readiness_checks {
         app.readiness_checks.clone_from(&stored.readiness_checks);
     }
-    if app.accepted_resource_roles == normal.accepted_resource_roles {
+    if let (Some(roles), Some(normal)) = (&app.accepted_resource_roles, &normal.accepted_resource_roles)
+        && is_same_set(roles, normal)
+    {
         app.accepted_resource_roles
             .clone_from(&stored.accepted_resource_roles);
     }
@@ -128,7 +132,7 @@ fn normalize_check(check: &mut HealthCheck) {
 }
 
 /// Gives an app its default network, and either port definitions or port mappings.
-fn complete_ports(app: &mut App) {
+pub fn complete_ports(app: &mut App) {
     if app.networks.is_empty() {
         app.networks.push(Network {
             mode: NetworkMode::Host,

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use crate::app::App;
 use crate::constraint::Constraint;
 use crate::definition::{ContainerKind, Network};
+use crate::earlier::keep_earlier_readings;
 use crate::error::{ValidationError, Violation, excerpt};
 use crate::normalize::{add_port_index, keep_stored_form, normalize};
 use crate::{id, legacy, schema};
@@ -52,6 +53,7 @@ fn read(
         !fields["portDefinitions"][0].is_null(),
     );
     legacy::replace(&mut fields)?;
+    let declares_ports = !fields["portDefinitions"].is_null();
     if !base.is_some_and(App::is_resident) {
         add_resident_defaults(&mut fields);
     }
@@ -64,10 +66,12 @@ fn read(
     if has_checks && (base.is_some() || has_definitions || has_mappings) {
         app.health_checks.iter_mut().for_each(add_port_index);
     }
+    let declared_ports = app.port_definitions.clone().filter(|_| declares_ports);
     normalize(&mut app);
     let stored = present.filter(|present| present.id == app.id);
     if let Some(stored) = stored {
         keep_stored_form(&mut app, stored);
+        keep_earlier_readings(&mut app, stored, body, declared_ports);
     }
 
     // This rule concerns only how the request is written. It does not apply where that repeats what is stored.

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use crate::app::App;
 use crate::definition::VersionInfo;
+use crate::earlier::with_ports;
 use crate::error::ValidationError;
 use crate::time::Timestamp;
 
@@ -21,6 +22,13 @@ pub fn read_definition(shown: &Value, role: Option<&str>) -> Result<App, Validat
         }
     }
     let mut app = App::read(None, None, &body)?;
+    let docker = &shown["container"]["docker"];
+    if docker["network"] == "BRIDGE"
+        && docker["portMappings"][0].is_null()
+        && let Ok(ports) = Vec::deserialize(&shown["portDefinitions"])
+    {
+        app = with_ports(&app, ports);
+    }
     // Versions are compared as text, so all must have the same number of digits.
     let time = |value: &Value| Some(Timestamp::deserialize(value).ok()?.to_string());
     let version = time(&shown["version"]);

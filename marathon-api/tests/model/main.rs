@@ -9,6 +9,7 @@ mod properties;
 mod rules;
 mod stored;
 mod takeover;
+mod unchanged;
 mod volumes;
 
 use mesoscloud_marathon_api::app::App;

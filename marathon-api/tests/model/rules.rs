@@ -118,7 +118,7 @@ fn the_general_rules_are_applied() {
         [{"constraints": [["a", "NEAR"]]}, "/constraints: operator must be"],
         [{"constraints": [["", "UNIQUE"]]}, "/constraints: missing field"],
         [{"constraints": [["a", "MAX_PER", "two"]]}, "/constraints: MAX_PER requires"],
-        [{"constraints": [["a", "GROUP_BY", ""]]}, "/constraints: GROUP BY must"],
+        [{"constraints": [["a", "GROUP_BY", "x"]]}, "/constraints: GROUP BY must"],
         [{"constraints": [["a", "IS", "{a,b}"]]}, "/constraints: IS only supports"],
         [{"constraints": [["a", "UNLIKE", "["]]}, "/constraints: is not a valid regular expression"],
     ]));

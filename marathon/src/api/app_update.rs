@@ -128,10 +128,7 @@ impl Update {
         let id = Some(self.id.as_str());
         let app = match (self.mode, present) {
             (Mode::Patch, None) => return Err(ApiError::unknown_app(&self.id)),
-            (Mode::Replace, Some(present)) => {
-                let app = App::replace(Some(present), id, &self.body)?;
-                self.keep_without_ports(app, present)
-            }
+            (Mode::Replace, Some(present)) => App::replace(Some(present), id, &self.body)?,
             (_, Some(present)) => App::read(Some(present), id, &self.body)?,
             // Only in this case does the original give a new app no port by default.
             (Mode::Merge, None) if self.is_listed => App::read(Some(&App::without_ports()), id, &self.body)?,
@@ -140,21 +137,6 @@ impl Update {
         let has_role = !self.body["role"].is_null() || present.is_some() && self.mode != Mode::Replace;
         let app = policy.admit(app, present, has_role, is_role_enforced)?;
         Ok(Outcome::Definition(Box::new(app)))
-    }
-
-    /// Leaves out the default port if that alone would restart the tasks. Earlier releases gave none to an app that PUT created, and
-    /// clients such as the operator repeat that request.
-    fn keep_without_ports(&self, mut app: App, present: &App) -> App {
-        let names_ports = ["portDefinitions", "ports"]
-            .iter()
-            .any(|name| !self.body[name].is_null());
-        if !names_ports && app.is_on_host_network() && present.ports().is_empty() {
-            let default = app.port_definitions.replace(Vec::new());
-            if !app.runs_like(present) {
-                app.port_definitions = default;
-            }
-        }
-        app
     }
 }
 

@@ -89,12 +89,5 @@ impl ServicePorts {
 
 /// The service ports of an app that are still to be assigned.
 fn open_ports(app: &mut App) -> impl Iterator<Item = &mut u16> {
-    let container = app.container.as_mut();
-    let mappings = container.and_then(|container| container.port_mappings.as_mut());
-    let mappings = mappings.into_iter().flatten();
-    let definitions = app.port_definitions.iter_mut().flatten();
-    mappings
-        .map(|mapping| &mut mapping.service_port)
-        .chain(definitions.map(|definition| &mut definition.port))
-        .filter(|port| **port == ANY)
+    app.service_ports_mut().filter(|port| **port == ANY)
 }

@@ -2,6 +2,7 @@
 
 mod real_versions;
 mod recording;
+mod unchanged;
 mod zookeeper;
 
 use std::collections::BTreeSet;
