@@ -82,6 +82,12 @@ impl Marathon {
         Ok(answer.expect(&[200, 404]).map(drop)?)
     }
 
+    /// Kills the tasks of an app, which Marathon replaces.
+    pub async fn kill_tasks(&self, id: &str) -> Result {
+        let response = request("DELETE", self.0, &format!("/v2/apps{id}/tasks"), None).await?;
+        Ok(response.expect(&[200]).map(drop)?)
+    }
+
     /// The tasks of an app.
     pub async fn tasks(&self, id: &str) -> Result<Vec<Task>> {
         let answer = get(self.0, &format!("/v2/apps{id}/tasks")).await?;

@@ -128,7 +128,7 @@ fn write(
         .strip_prefix("/v2/deployments/")
         .filter(|_| method == "DELETE" && is_forced)
     {
-        state.deployments.retain(|_, other| other != id);
+        state.cancel(settings, id);
         return Some(StatusCode::ACCEPTED.into_response());
     }
     let id = match path.strip_prefix("/v2/apps")? {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::settings::{Settings, variable};
-use crate::state::{State, Task, list, merged, safe_path, text};
+use crate::state::{State, Task, instance_id, list, merged, safe_path, text, time_uuid};
 
 /// Adds a task of an app, if it fits what is left of the offer. Returns the operations for Mesos.
 pub fn launch(state: &mut State, settings: &Settings, id: &str, offer: &mut Value) -> Option<Vec<Value>> {
@@ -32,7 +32,7 @@ pub fn launch(state: &mut State, settings: &Settings, id: &str, offer: &mut Valu
     }
     offer["resources"] = left;
 
-    let (instance, task_id) = next_ids(state, settings.is_old, id);
+    let (instance, task_id) = next_ids(state, settings, id);
     let attributes = list(&offer["attributes"])
         .iter()
         .filter(|it| it["text"].is_object());
@@ -80,7 +80,7 @@ pub fn launch(state: &mut State, settings: &Settings, id: &str, offer: &mut Valu
 }
 
 /// The ids of the next instance and task. In 1.11, an instance whose task has ended is used again (`Task.scala`).
-fn next_ids(state: &mut State, is_old: bool, app: &str) -> (String, String) {
+fn next_ids(state: &mut State, settings: &Settings, app: &str) -> (String, String) {
     let ended = state
         .tasks
         .iter()
@@ -88,17 +88,26 @@ fn next_ids(state: &mut State, is_old: bool, app: &str) -> (String, String) {
     let ended = ended
         .map(|(instance, _)| instance.clone())
         .and_then(|id| state.tasks.remove_entry(&id));
-    if is_old {
-        let id = format!("{}.{}", safe_path(app), Uuid::new_v4());
-        return (id.clone(), id);
+    if !settings.reuses_instances() {
+        let (app, uuid) = (safe_path(app), time_uuid());
+        let prefix = if settings.is_old { "" } else { "marathon-" };
+        return (format!("{app}.{prefix}{uuid}"), format!("{app}.{uuid}"));
+    }
+    let waiting = state
+        .waiting
+        .iter()
+        .find(|(_, other)| *other == app)
+        .map(|(id, _)| id.clone());
+    if let Some(id) = &waiting {
+        state.waiting.remove(id);
     }
     let attempts = ended
         .as_ref()
         .and_then(|(_, task)| task.id.rsplit('.').next()?.parse::<u64>().ok());
-    let instance = ended.map_or_else(
-        || format!("{}.instance-{}", safe_path(app), Uuid::new_v4()),
-        |(id, _)| id,
-    );
+    let instance = ended
+        .map(|(id, _)| id)
+        .or(waiting)
+        .unwrap_or_else(|| instance_id(app));
     let task = format!("{instance}._app.{}", attempts.unwrap_or_default() + 1);
     (instance, task)
 }

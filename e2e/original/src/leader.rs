@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::sync::{Mutex, MutexGuard, broadcast};
 use zookeeper_client as zk;
 
-use crate::nodes::{self, STORAGE_VERSION};
+use crate::nodes::{self, MIGRATION, STORAGE_VERSION};
 use crate::settings::Settings;
 use crate::state::{State, merged, shown};
 
@@ -28,29 +28,54 @@ pub struct Leader {
 }
 
 impl Leader {
-    /// `None` if the storage version cannot be read.
+    /// `None` if the migration fails (`Migration.scala`).
     pub async fn start(settings: Arc<Settings>, client: zk::Client, path: &str) -> Result<Option<Arc<Self>>> {
-        let read = async |name| match client.get_data(&format!("{path}/{name}")).await {
-            Err(zk::Error::NoNode) => Ok(None),
-            read => read.map(|(data, _)| Some(data)),
-        };
-        let version = nodes::storage_version(settings.is_old);
-        if read(STORAGE_VERSION)
-            .await?
-            .is_some_and(|stored| stored != version)
-        {
-            return Ok(None);
-        }
-        let state = read(OWN_NODE).await?.map(|state| serde_json::from_slice(&state));
         let leader = Self {
             settings,
             events: broadcast::Sender::new(1000),
             client,
             path: path.to_owned(),
-            state: Mutex::new(state.transpose()?.unwrap_or_default()),
+            state: Mutex::default(),
         };
+        if !leader.settings.is_old && leader.read(MIGRATION).await?.is_some() {
+            return Ok(None);
+        }
+        let version = nodes::storage_version(&leader.settings);
+        if leader
+            .read(STORAGE_VERSION)
+            .await?
+            .is_some_and(|stored| stored != version)
+        {
+            // It has created this node before it read the version.
+            if leader.settings.version == "1.4.11" {
+                leader
+                    .write(MIGRATION, leader.settings.hostname.as_bytes())
+                    .await?;
+            }
+            return Ok(None);
+        }
+        if let Some(stored) = leader.read(OWN_NODE).await? {
+            let mut state: State = serde_json::from_slice(&stored)?;
+            for (id, app) in std::mem::take(&mut state.waiting) {
+                if leader
+                    .read(&format!("state/instance/{}", nodes::bucket(&id)))
+                    .await?
+                    .is_some()
+                {
+                    state.waiting.insert(id, app);
+                }
+            }
+            *leader.state().await = state;
+        }
         leader.write(STORAGE_VERSION, &version).await?;
         Ok(Some(Arc::new(leader)))
+    }
+
+    async fn read(&self, name: &str) -> Result<Option<Vec<u8>>> {
+        match self.client.get_data(&format!("{}/{name}", self.path)).await {
+            Err(zk::Error::NoNode) => Ok(None),
+            read => Ok(Some(read?.0)),
+        }
     }
 
     pub async fn state(&self) -> MutexGuard<'_, State> {

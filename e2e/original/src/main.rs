@@ -1,7 +1,8 @@
 //! A stand-in for the original Marathon, which cannot be installed where the tests run. It shares no code with MesosCloud's Marathon.
 //!
 //! It has the original's election, FrameworkInfo and task ids, the nodes in ZooKeeper that a takeover reads, and responses that are made
-//! from recorded ones. `ORIGINAL_VERSION` is `1.11.24`, the default, or `1.1.1`; the other settings are the original's variables.
+//! from recorded ones. `ORIGINAL_VERSION` is `1.11.24`, the default, `1.6.549`, `1.4.11` or `1.1.1`; the other settings are the
+//! original's variables.
 //!
 //! It runs an app's `cmd`, with `env`, ports on the host, health checks and one persistent volume. It stores any other field without
 //! looking at it. It starts no containers, and launches no second task on a volume.
@@ -98,7 +99,7 @@ async fn stand(
                 tokio::spawn(scheduler::run(Arc::clone(&leader)));
                 role.send_replace(Role::Leading(leader));
             } else {
-                eprintln!("Fatal error while starting leadership: the storage version cannot be read");
+                eprintln!("Fatal error while starting leadership: the migration has failed");
                 // Version 1.1.1 stays elected, and responds with 503 for ever.
                 if !settings.is_old {
                     exit(EXIT_MIGRATION_FAILED);

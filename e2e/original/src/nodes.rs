@@ -12,6 +12,7 @@ use crate::settings::Settings;
 use crate::state::{State, Task, safe_path, shown};
 
 pub const STORAGE_VERSION: &str = "state/internal:storage:version";
+pub const MIGRATION: &str = "state/migration-in-progress";
 
 fn varint(mut value: u64) -> Vec<u8> {
     let mut bytes = Vec::new();
@@ -43,18 +44,29 @@ fn entry(name: &str, value: Vec<u8>) -> Vec<u8> {
     .concat()
 }
 
-pub fn storage_version(is_old: bool) -> Vec<u8> {
-    let version = if is_old {
-        [number(1, 1), number(2, 1), number(3, 1)].concat()
-    } else {
-        [number(1, 110), number(2, 100), number(3, 0), number(4, 1)].concat()
+pub fn storage_version(settings: &Settings) -> Vec<u8> {
+    let numbers: &[u64] = match settings.version.as_str() {
+        "1.1.1" => &[1, 1, 1],
+        "1.4.11" => &[1, 4, 11, 1],
+        "1.6.549" => &[1, 6, 0, 1],
+        _ => &[110, 100, 0, 1],
     };
+    let version = numbers
+        .iter()
+        .zip(1..)
+        .flat_map(|(value, field)| number(field, *value))
+        .collect();
     entry("internal:storage:version", version)
 }
 
 fn attributes(task: &Task) -> impl Iterator<Item = Vec<u8>> {
     let attributes = task.attributes.iter();
     attributes.map(|(name, value)| [bytes(1, name), number(2, 3), bytes(5, bytes(1, value))].concat())
+}
+
+/// An id with the directory that it is in.
+pub fn bucket(id: &str) -> String {
+    format!("{:x}/{id}", id.bytes().map(usize::from).sum::<usize>() % 16)
 }
 
 /// All nodes of a state, by their paths below Marathon's.
@@ -67,7 +79,6 @@ pub fn of(state: &State, settings: &Settings) -> BTreeMap<String, Vec<u8>> {
             nodes.insert(format!("state/{new_name}"), value)
         }
     };
-    let bucket = |id: &str| format!("{:x}/{id}", id.bytes().map(usize::from).sum::<usize>() % 16);
     if let Some(framework) = &state.framework {
         add(
             "framework:id".to_owned(),
@@ -110,6 +121,16 @@ pub fn of(state: &State, settings: &Settings) -> BTreeMap<String, Vec<u8>> {
             (false, _) => instance(id, task, &settings.role),
         };
         add(format!("task:{id}"), format!("instance/{}", bucket(id)), value);
+    }
+    for id in state.waiting.keys() {
+        let waiting = json!({"condition": "Scheduled", "since": shown(state.version.unwrap_or_default()), "goal": "Running"});
+        let instance =
+            json!({"instanceId": {"idString": id}, "tasksMap": {}, "state": waiting, "role": settings.role});
+        add(
+            String::new(),
+            format!("instance/{}", bucket(id)),
+            instance.to_string().into(),
+        );
     }
     nodes
 }

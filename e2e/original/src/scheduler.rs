@@ -1,5 +1,6 @@
 //! The framework: launches tasks, kills them, and checks their health.
 
+use std::collections::BTreeSet;
 use std::process::exit;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,17 +14,22 @@ use http_body_util::BodyExt as _;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
-use tokio::time::{interval, sleep, timeout};
+use tokio::time::{Instant, interval, interval_at, sleep, timeout};
 
 use crate::launch::launch;
 use crate::leader::{EXIT_LEADERSHIP_LOST, Leader};
 use crate::settings::{RETRY_INTERVAL, Settings, connect, http, variable};
-use crate::state::{Task, is_active, list, merged, text};
+use crate::state::{State, Task, is_active, list, merged, text};
 
 /// How often kills are sent, and ports are checked.
 const TICK: Duration = Duration::from_millis(200);
+/// Until then, the original knows nothing of what has happened to tasks while it did not lead. Its first scale check is at the same time.
+const RECONCILIATION_DELAY_MILLIS: u64 = 15_000;
+const SCALE_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
 struct Subscription {
+    /// The ids of the unknown tasks that were killed. The original repeats these kills, which hits a task of its own with such an id.
+    unknown: BTreeSet<String>,
     leader: Arc<Leader>,
     master: String,
     stream: Option<HeaderValue>,
@@ -35,6 +41,7 @@ pub async fn run(leader: Arc<Leader>) {
             leader: Arc::clone(&leader),
             master: String::new(),
             stream: None,
+            unknown: BTreeSet::new(),
         };
         if let Err(error) = subscription.run().await {
             eprintln!("not subscribed: {error:#}");
@@ -91,8 +98,15 @@ impl Subscription {
         let response = self.call("subscribe", json!({"framework_info": info})).await?;
         self.stream = response.headers().get("mesos-stream-id").cloned();
         let (mut body, mut buffer, mut ticks) = (response.into_body(), Vec::new(), interval(TICK));
+        let delay = variable("RECONCILIATION_INITIAL_DELAY")
+            .map_or(Ok(RECONCILIATION_DELAY_MILLIS), |millis| millis.parse())?;
+        let mut reviews = interval_at(
+            Instant::now() + Duration::from_millis(delay),
+            SCALE_CHECK_INTERVAL,
+        );
         loop {
             tokio::select! {
+                _ = reviews.tick() => self.review().await?,
                 frame = body.frame() => buffer.extend(frame.context("the master has left")??.into_data().unwrap_or_default()),
                 _ = ticks.tick() => self.tick().await?,
             }
@@ -132,15 +146,20 @@ impl Subscription {
         Ok(response.map(Body::new))
     }
 
-    async fn handle(&self, event: &Value) -> Result<()> {
+    async fn review(&self) -> Result<()> {
+        self.leader.change(State::kill_surplus).await;
+        let known: Vec<Value> = self.active_tasks().await.iter().map(reference).collect();
+        for tasks in [known, Vec::new()] {
+            self.call("reconcile", json!({"tasks": tasks})).await?;
+        }
+        Ok(())
+    }
+
+    async fn handle(&mut self, event: &Value) -> Result<()> {
         match event["type"].as_str().unwrap_or_default() {
             "SUBSCRIBED" => {
                 let id = text(&event["subscribed"]["framework_id"]["value"]);
                 self.leader.change(|state| state.framework = Some(id)).await;
-                let known: Vec<Value> = self.active_tasks().await.iter().map(reference).collect();
-                for tasks in [known, Vec::new()] {
-                    self.call("reconcile", json!({"tasks": tasks})).await?;
-                }
             }
             "OFFERS" => {
                 for offer in list(&event["offers"]["offers"]) {
@@ -164,7 +183,12 @@ impl Subscription {
         Ok(())
     }
 
-    async fn update(&self, status: &Value) -> Result<()> {
+    async fn update(&mut self, status: &Value) -> Result<()> {
+        let id = text(&status["task_id"]["value"]);
+        // It cannot parse such an id, and neither kills the task nor acknowledges the status (`Task.scala`).
+        if self.leader.settings.version == "1.6.549" && id.contains("._app.") {
+            return Ok(());
+        }
         let reported = text(&status["state"]);
         let known = self.leader.change(|state| {
             let task = state
@@ -188,7 +212,10 @@ impl Subscription {
                     "ports": task.ports, "version": task.version, "message": text(&status["message"]),
                 }),
             ),
-            None if is_active(&reported) => drop(self.call("kill", ids.clone()).await?),
+            None if is_active(&reported) => {
+ self.call("kill", ids.clone()).await?;
+ self.unknown.insert(id);
+ }
             None => {}
         }
         if let Some(uuid) = status.get("uuid") {
@@ -211,7 +238,7 @@ impl Subscription {
     /// Every check but a command only connects to the task's first port.
     async fn tick(&self) -> Result<()> {
         for task in self.active_tasks().await {
-            if task.is_killed {
+            if task.is_killed || self.unknown.contains(&task.id) {
                 self.call("kill", reference(&task)).await?;
             }
             let protocol = self

@@ -14,7 +14,12 @@ const RECORDED: &str = include_str!("../../../marathon/tests/recorded/takeover-1
 const RECORDED_OLD: &str = include_str!("../../../marathon/tests/recorded/takeover-1.1.1.json");
 pub const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
+/// The versions that differ in what a takeover meets. Those from 1.4 on have the responses and the nodes of the newest.
+const VERSIONS: [&str; 4] = ["1.1.1", "1.4.11", "1.6.549", "1.11.24"];
+
 pub struct Settings {
+    /// One of [`VERSIONS`].
+    pub version: String,
     /// Whether it is version 1.1.1.
     pub is_old: bool,
     /// Responses of the real one.
@@ -44,11 +49,12 @@ impl Settings {
         let version = std::env::var("ORIGINAL_VERSION").unwrap_or_else(|_| "1.11.24".to_owned());
         let is_old = version == "1.1.1";
         ensure!(
-            is_old || version == "1.11.24",
-            "ORIGINAL_VERSION must be 1.11.24 or 1.1.1"
+            VERSIONS.contains(&version.as_str()),
+            "ORIGINAL_VERSION must be one of {VERSIONS:?}"
         );
         let required = |name| variable(name).with_context(|| format!("MARATHON_{name} is not set"));
         Ok(Self {
+            version,
             is_old,
             recorded: serde_json::from_str(if is_old { RECORDED_OLD } else { RECORDED })?,
             zk: required("ZK")?,
@@ -64,6 +70,11 @@ impl Settings {
                 .or_else(own_user)
                 .unwrap_or_else(|| "root".to_owned()),
         })
+    }
+
+    /// Whether instances outlast their tasks, and are stored while they wait for one. That is so from 1.8 on.
+    pub fn reuses_instances(&self) -> bool {
+        self.version == "1.11.24"
     }
 
     pub fn address(&self) -> String {

@@ -20,6 +20,8 @@ pub struct State {
     pub tasks: BTreeMap<String, Task>,
     /// The id of each app's deployment.
     pub deployments: BTreeMap<String, String>,
+    /// The app of each instance that a cancelled deployment has left waiting for a task. One whose own node is gone is forgotten.
+    pub waiting: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -70,6 +72,17 @@ pub fn safe_path(id: &str) -> String {
     id.trim_start_matches('/').replace('/', "_")
 }
 
+/// A UUID with the version of the original's, which are made from the time.
+pub fn time_uuid() -> Uuid {
+    uuid::Builder::from_bytes(Uuid::new_v4().into_bytes())
+        .with_version(uuid::Version::Mac)
+        .into_uuid()
+}
+
+pub fn instance_id(app: &str) -> String {
+    format!("{}.instance-{}", safe_path(app), time_uuid())
+}
+
 pub fn shown(time: Timestamp) -> String {
     format!("{time:.3}")
 }
@@ -103,8 +116,32 @@ impl State {
     pub fn deploy(&mut self, id: &str) -> (String, String) {
         let (version, deployment) = (Timestamp::now(), Uuid::new_v4().to_string());
         self.version = Some(version);
+        self.waiting.retain(|_, app| app != id);
         self.deployments.insert(id.to_owned(), deployment.clone());
         (shown(version), deployment)
+    }
+
+    /// Ends a deployment without undoing it.
+    pub fn cancel(&mut self, settings: &Settings, deployment: &str) {
+        for app in self.missing() {
+            if settings.reuses_instances() && self.deployments.get(&app).is_some_and(|id| id == deployment) {
+                self.waiting.insert(instance_id(&app), app);
+            }
+        }
+        self.deployments.retain(|_, id| id != deployment);
+    }
+
+    /// The scale check. It counts the instances that wait, and kills those that run (`SchedulerActions.scala`).
+    pub fn kill_surplus(&mut self) {
+        for id in self.apps.keys().filter(|id| !self.deployments.contains_key(*id)) {
+            let waiting = self.waiting.values().filter(|app| *app == id).count();
+            let kept = self.instances(id).saturating_sub(waiting);
+            let running = self
+                .tasks
+                .values_mut()
+                .filter(|task| task.app == *id && task.is_active() && !task.is_killed);
+            running.skip(kept).for_each(|task| task.is_killed = true);
+        }
     }
 
     /// Creates an app, or changes the fields that `body` has.

@@ -15,7 +15,7 @@ pub struct Views<'a> {
 
 impl Views<'_> {
     pub fn info(&self) -> Value {
-        let own = json!({"leader": self.settings.address(), "frameworkId": self.state.framework});
+        let own = json!({"leader": self.settings.address(), "frameworkId": self.state.framework, "version": self.settings.version});
         let mut info = merged(self.settings.recorded["info"].clone(), &own);
         if self.settings.role != "*" {
             info["marathon_config"]["mesos_role"] = json!(self.settings.role);
@@ -122,9 +122,22 @@ impl Views<'_> {
 
     pub fn deployments(&self) -> Value {
         let deployments = self.state.deployments.iter().map(|(app, id)| {
-            let action = json!({"action": "ScaleApplication", "app": app, "readinessCheckResults": []});
-            let step = json!({if self.settings.is_old { "type" } else { "action" }: "ScaleApplication", "app": app});
-            let own = json!({"id": id, "affectedApps": [app], "steps": [{"actions": [step]}], "currentActions": [action]});
+            let kinds: &[&str] = match self.state.apps.get(app).map(Vec::as_slice) {
+                None | Some([]) => &["StopApplication"],
+                Some([_]) => &["StartApplication", "ScaleApplication"],
+                Some([.., last]) if last["versionInfo"]["lastConfigChangeAt"] == last["version"] => &["RestartApplication"],
+                Some(_) => &["ScaleApplication"],
+            };
+            let field = if self.settings.is_old { "type" } else { "action" };
+            let steps: Vec<Value> = kinds.iter().map(|kind| json!({"actions": [{field: kind, "app": app}]})).collect();
+            let action = json!({"action": kinds.last(), "app": app, "readinessCheckResults": []});
+            let mut own = json!({
+                "id": id, "affectedApps": [app], "steps": steps, "currentActions": [action], "currentStep": kinds.len(),
+                "totalSteps": kinds.len(),
+            });
+            if let Some(app) = self.state.app(app) {
+                own["version"] = app["version"].clone();
+            }
             merged(self.settings.recorded["deployments"][0].clone(), &own)
         });
         deployments.collect()

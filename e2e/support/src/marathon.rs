@@ -46,7 +46,7 @@ impl Site {
         Marathon { port, program }
     }
 
-    /// Starts the stand-in for the original (`e2e/original`) in the version 1.11.24 or 1.1.1. `Mesos::shared` builds it.
+    /// Starts the stand-in for the original (`e2e/original`) in one of its versions. `Mesos::shared` builds it.
     pub fn start_original(&self, version: &str, more: &[(&str, &str)]) -> Marathon {
         let (port, more) = (free_port(), [&[("ORIGINAL_VERSION", version)], more].concat());
         let program = self.run("original-marathon", &[], port, &more);

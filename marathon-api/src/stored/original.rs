@@ -13,10 +13,23 @@ pub const STORAGE_VERSION: &str = "state/internal:storage:version";
 /// What a takeover writes there. The original cannot read it, because no protobuf message begins with `f`, and so does not lead.
 pub const FENCE: &[u8] =
     b"fenced by MesosCloud's Marathon; `mesoscloud-marathon takeover revert` takes the fence away";
+/// No original starts while this node exists. Versions 1.4.9 to 1.4.11 and 1.5.2 to 1.5.6 create it before they read the fence, and leave it.
+pub const MIGRATION_MARK: &str = "state/migration-in-progress";
 /// The directories of the elections. MesosCloud's Marathon and the original since 1.3 use the first, earlier ones the second.
 pub const ELECTIONS: [&str; 2] = ["leader-curator", "leader"];
 /// How large a compressed value can become.
 const MAX_VALUE_BYTES: u64 = 128 << 20;
+
+/// Whether the original that has written this [`STORAGE_VERSION`] is known to kill the tasks of MesosCloud's Marathon. Versions 1.6 and 1.7
+/// cannot parse their ids, and ignore them (`Task.scala`). From 1.7 on, the storage version is 17, 18, and so on.
+pub fn kills_unknown_tasks(storage_version: &[u8]) -> bool {
+    let version = || {
+        let value = Layout::Flat.value(storage_version)?;
+        let version = Message::parse(&value)?;
+        version.number(1).zip(version.number(2))
+    };
+    matches!(version(), Some((1, ..=4) | (18.., _)))
+}
 
 /// How the nodes are named and encoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,6 +11,7 @@
 //! Each command can also end with [`Outcome::Failed`].
 
 mod definition;
+mod deployment;
 mod info;
 mod mark;
 mod obstacle;
@@ -18,8 +19,9 @@ mod original;
 mod report;
 
 pub use self::definition::read_definition;
+pub use self::deployment::{OriginalAction, OriginalDeployment, OriginalStep};
 pub use self::info::{Info, ShownSettings};
 pub use self::mark::{MARK_NODE, Mark, Phase};
 pub use self::obstacle::Obstacle;
 pub use self::original::{Original, OriginalApp, OriginalGroup, Responses, obstacles};
-pub use self::report::{Change, ChangeKind, MAX_REPORT_BYTES, Omitted, Outcome, Report};
+pub use self::report::{Change, ChangeKind, ContinuedDeployment, MAX_REPORT_BYTES, Omitted, Outcome, Report};

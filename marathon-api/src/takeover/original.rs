@@ -5,6 +5,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::definition::read_definition;
+use super::deployment::OriginalDeployment;
 use super::info::Info;
 use super::obstacle::Obstacle;
 use crate::app::App;
@@ -46,6 +47,8 @@ pub struct Original {
     pub groups: Vec<OriginalGroup>,
     /// Its apps.
     pub apps: Vec<OriginalApp>,
+    /// Its deployments that are in progress, or stuck.
+    pub deployments: Vec<OriginalDeployment>,
 }
 
 /// A group without its contents.
@@ -78,13 +81,6 @@ struct Pod {
     id: String,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Deployment {
-    id: String,
-    affected_apps: Vec<String>,
-}
-
 /// Everything in these responses that stands in the way of a takeover. Obstacles that need the user come first.
 pub fn obstacles(responses: &Responses) -> Vec<Obstacle> {
     Original::read(responses).err().unwrap_or_default()
@@ -115,8 +111,8 @@ impl Original {
                 Err(obstacle) => found.push(obstacle),
             }
         }
-        match parse::<Vec<Deployment>>(Responses::DEPLOYMENTS, &responses.deployments) {
-            Ok(deployments) => found.extend(deployments.iter().flat_map(Deployment::obstacles)),
+        match parse(Responses::DEPLOYMENTS, &responses.deployments) {
+            Ok(deployments) => original.deployments = deployments,
             Err(obstacle) => found.push(obstacle),
         }
         found.extend(check(&original));
@@ -157,19 +153,6 @@ impl Original {
         }
         for inner in groups {
             self.add_group(inner, found);
-        }
-    }
-}
-
-impl Deployment {
-    fn obstacles(&self) -> Vec<Obstacle> {
-        let obstacle = Obstacle::transient(format!(
-            "a deployment is in progress; wait until it finishes, or if it is stuck, cancel it with DELETE /v2/deployments/{}?force=true",
-            self.id
-        ));
-        match self.affected_apps.as_slice() {
-            [] => vec![obstacle],
-            apps => apps.iter().map(|app| obstacle.clone().of(app)).collect(),
         }
     }
 }

@@ -26,7 +26,7 @@ pub enum Outcome {
     Blocked,
     /// There is no import of the original's present state. Nothing is fenced: start the original, and prepare again.
     Changed,
-    /// The way back would undo changes, which needs `--discard_changes`. Nothing was written.
+    /// The way back would undo changes or take apps down, which needs `--discard_changes`. Nothing was written.
     Unconfirmed,
     /// An error has ended the command, and it is not known how far it came. Run it again.
     Failed,
@@ -84,6 +84,15 @@ impl fmt::Display for Change {
     }
 }
 
+/// An app whose deployment the original has not finished.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContinuedDeployment {
+    /// The id of the app.
+    pub app: String,
+    /// The id of the deployment, which is the same in both Marathons.
+    pub id: String,
+}
+
 /// How many entries of each list a shortened report leaves out.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -94,6 +103,10 @@ pub struct Omitted {
     pub changes: usize,
     /// Of [`Report::restarts`].
     pub restarts: usize,
+    /// Of [`Report::outages`].
+    pub outages: usize,
+    /// Of [`Report::deployments`].
+    pub deployments: usize,
 }
 
 /// What a command says in the end. It is displayed as lines for people.
@@ -109,9 +122,15 @@ pub struct Report {
     /// The changes that the way back undoes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,
-    /// The ids of the tasks that the original does not know. It kills them, and starts as many as its definitions ask for.
+    /// The ids of the tasks that the original does not know. They are killed, and it starts as many as its definitions ask for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub restarts: Vec<String>,
+    /// The ids of the apps that keep no task on the way back, and are down until the original has started new ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outages: Vec<String>,
+    /// The deployments that MesosCloud's Marathon continues.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deployments: Vec<ContinuedDeployment>,
     /// What did not fit.
     #[serde(default)]
     pub omitted: Omitted,
@@ -126,6 +145,8 @@ impl Report {
             obstacles: Vec::new(),
             changes: Vec::new(),
             restarts: Vec::new(),
+            outages: Vec::new(),
+            deployments: Vec::new(),
             omitted: Omitted::default(),
         }
     }
@@ -149,20 +170,26 @@ impl Report {
     }
 
     /// The report as JSON of at most [`MAX_REPORT_BYTES`], with the beginning of each list.
+    ///
+    /// The restarts only get the room that is left. They change by themselves, and must not change the lists that a user approves.
     pub fn to_short_json(&self) -> String {
-        let json = |entries| serde_json::to_string(&self.shortened(entries)).unwrap_or_default();
-        let longest = self
-            .obstacles
-            .len()
-            .max(self.changes.len())
-            .max(self.restarts.len());
-        let fitting = (0..=longest).map(json);
-        let fitting = fitting.take_while(|json| json.len() <= MAX_REPORT_BYTES);
-        fitting.last().unwrap_or_default()
+        let json =
+            |entries, restarts| serde_json::to_string(&self.shortened(entries, restarts)).unwrap_or_default();
+        let fits = |entries, restarts| json(entries, restarts).len() <= MAX_REPORT_BYTES;
+        let lengths = [
+            self.obstacles.len(),
+            self.changes.len(),
+            self.outages.len(),
+            self.deployments.len(),
+        ];
+        let longest = lengths.into_iter().max().unwrap_or_default();
+        let entries = (1..=longest).take_while(|entries| fits(*entries, 0)).count();
+        let restarts = (1..=self.restarts.len()).take_while(|restarts| fits(entries, *restarts));
+        json(entries, restarts.count())
     }
 
-    /// The report with at most so many entries in each list.
-    fn shortened(&self, entries: usize) -> Self {
+    /// The report with at most so many restarts, and so many entries in each other list.
+    fn shortened(&self, entries: usize, restarts: usize) -> Self {
         let obstacles = self.obstacles.iter().take(entries).map(|obstacle| Obstacle {
             app: obstacle.app.as_deref().map(cut),
             reason: cut(&obstacle.reason),
@@ -171,11 +198,15 @@ impl Report {
         Self {
             obstacles: obstacles.collect(),
             changes: self.changes.iter().take(entries).cloned().collect(),
-            restarts: self.restarts.iter().take(entries).cloned().collect(),
+            restarts: self.restarts.iter().take(restarts).cloned().collect(),
+            outages: self.outages.iter().take(entries).cloned().collect(),
+            deployments: self.deployments.iter().take(entries).cloned().collect(),
             omitted: Omitted {
                 obstacles: self.omitted.obstacles + self.obstacles.len().saturating_sub(entries),
                 changes: self.omitted.changes + self.changes.len().saturating_sub(entries),
-                restarts: self.omitted.restarts + self.restarts.len().saturating_sub(entries),
+                restarts: self.omitted.restarts + self.restarts.len().saturating_sub(restarts),
+                outages: self.omitted.outages + self.outages.len().saturating_sub(entries),
+                deployments: self.omitted.deployments + self.deployments.len().saturating_sub(entries),
             },
             ..Self::new(self.outcome, cut(&self.message))
         }
@@ -198,10 +229,23 @@ impl fmt::Display for Report {
         for change in &self.changes {
             write!(formatter, "\n  {change}")?;
         }
-        for task in &self.restarts {
-            write!(formatter, "\n  the original will kill the task {task}")?;
+        for ContinuedDeployment { app, id } in &self.deployments {
+            write!(
+                formatter,
+                "\n  {app}: MesosCloud's Marathon continues the deployment {id} at the step that it has reached"
+            )?;
         }
-        match self.omitted.obstacles + self.omitted.changes + self.omitted.restarts {
+        for app in &self.outages {
+            write!(
+                formatter,
+                "\n  {app} will be down until the original has started new tasks"
+            )?;
+        }
+        for task in &self.restarts {
+            write!(formatter, "\n  the task {task} will be killed")?;
+        }
+        let omitted = self.omitted;
+        match omitted.obstacles + omitted.changes + omitted.restarts + omitted.outages + omitted.deployments {
             0 => Ok(()),
             count => write!(formatter, "\n  and {count} more"),
         }
@@ -233,18 +277,19 @@ mod tests {
     }
 
     #[test]
-    fn many_restarts_do_not_displace_the_changes() {
+    fn many_restarts_do_not_displace_the_changes_or_the_outages() {
         let change = Change {
             id: "/web".to_owned(),
             kind: ChangeKind::Scaled,
         };
         let report = Report {
             changes: vec![change],
+            outages: vec!["/web".to_owned(); 200],
             restarts: vec!["a".repeat(60); 1000],
             ..Report::new(Outcome::Unconfirmed, "")
         };
         let short: Report = serde_json::from_str(&report.to_short_json()).unwrap();
-        assert_eq!(short.changes, report.changes);
+        assert_eq!((short.changes, short.outages), (report.changes, report.outages));
         assert_eq!(short.restarts.len() + short.omitted.restarts, 1000);
     }
 }

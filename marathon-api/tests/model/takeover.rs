@@ -1,7 +1,7 @@
 //! What stands in the way of a takeover, in responses that were recorded from the originals. Where a recording had a placeholder
 //! for a time, a port or an id, it has a fixed value.
 
-use mesoscloud_marathon_api::takeover::{Original, Responses, obstacles};
+use mesoscloud_marathon_api::takeover::{Original, OriginalDeployment, Responses, obstacles};
 use serde_json::{Value, json};
 
 const NEW: &str = include_str!("../../../marathon/tests/recorded/takeover-1.11.24.json");
@@ -41,15 +41,17 @@ fn apps_keep_their_definitions_and_versions() {
 }
 
 #[test]
-fn deployments_pass_by_themselves() {
+fn deployments_are_no_obstacles() {
     for (recorded, apps) in [
-        (NEW, "/chain/a /chain/b /deleted /ending /rolling /waiting"),
+        (
+            NEW,
+            "/rolling /chain/a /chain/b /waiting /waiting /ending /deleted",
+        ),
         (OLD, "/t"),
     ] {
-        let found = obstacles(&responses(&serde_json::from_str(recorded).unwrap()));
-        assert!(found.iter().all(|obstacle| obstacle.is_transient));
-        let found: Vec<String> = found.into_iter().filter_map(|obstacle| obstacle.app).collect();
-        assert_eq!(found.join(" "), apps);
+        let original = Original::read(&responses(&serde_json::from_str(recorded).unwrap())).unwrap();
+        let found = original.deployments.iter().flat_map(OriginalDeployment::apps);
+        assert_eq!(found.cloned().collect::<Vec<_>>().join(" "), apps);
     }
 }
 

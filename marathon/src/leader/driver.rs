@@ -21,6 +21,7 @@ use super::masters::{Master, Masters};
 use super::roles::Roles;
 use crate::engine::State;
 use crate::mesos::{Agents, Call, Decoder, Event, FrameworkInfo, FrameworkRoles, Frameworks, Id, Request};
+use crate::settings::Settings;
 
 /// After a failure, Marathon waits for a random part of this before it subscribes again. The time doubles with each attempt, up to the
 /// longest.
@@ -38,7 +39,7 @@ const MIN_BATCH_TIME: Duration = Duration::from_millis(1);
 const MAX_BATCH_TIME: Duration = Duration::from_millis(100);
 const MAX_BATCH_BYTES: usize = 1 << 20;
 /// By this header, calls name the subscription to which they belong.
-const STREAM_ID: &str = "mesos-stream-id";
+pub const STREAM_ID: &str = "mesos-stream-id";
 /// How long a first registration waits for the agents of a new master, and how often it looks.
 const AGENTS_TIMEOUT: Duration = Duration::from_secs(60);
 const AGENTS_INTERVAL: Duration = Duration::from_millis(500);
@@ -144,7 +145,7 @@ impl Driver {
             self.check_first_registration(address).await?;
         }
         let roles = self.roles.attempt(self.leader.state.lock().await.roles());
-        let info = self.framework_info(framework, roles.clone());
+        let info = framework_info(&self.leader.settings, framework, roles.clone());
         let response = self.send(address, None, &Call::subscribe(info)).await?;
         if response.status() != StatusCode::OK {
             return Err(describe(response).await.into());
@@ -266,21 +267,6 @@ impl Driver {
         self.leader.state.lock().await.framework.as_ref().map(Id::from)
     }
 
-    fn framework_info(&self, id: Option<Id>, roles: Vec<String>) -> FrameworkInfo {
-        let settings = &self.leader.settings;
-        FrameworkInfo {
-            id,
-            name: settings.framework_name.clone(),
-            user: settings.mesos_user.clone(),
-            hostname: settings.hostname.clone(),
-            webui_url: settings.webui_url(),
-            failover_timeout: settings.failover_timeout,
-            checkpoint: true,
-            principal: settings.mesos_principal.clone(),
-            roles: FrameworkRoles::of(roles),
-        }
-    }
-
     /// Makes a call. If the master does not take it, Marathon subscribes again, and so finds out what has become of its tasks. That also
     /// prevents a call without a response from arriving later, because the master rejects those of an earlier subscription.
     async fn call(&self, address: &str, stream: Option<&HeaderValue>, call: &Call) -> Result<(), Failure> {
@@ -341,6 +327,21 @@ impl Driver {
             Some(leader) => Err(Failure::Redirect(leader.to_owned())),
             None => Ok(response),
         }
+    }
+}
+
+/// What the framework subscribes with.
+pub fn framework_info(settings: &Settings, id: Option<Id>, roles: Vec<String>) -> FrameworkInfo {
+    FrameworkInfo {
+        id,
+        name: settings.framework_name.clone(),
+        user: settings.mesos_user.clone(),
+        hostname: settings.hostname.clone(),
+        webui_url: settings.webui_url(),
+        failover_timeout: settings.failover_timeout,
+        checkpoint: true,
+        principal: settings.mesos_principal.clone(),
+        roles: FrameworkRoles::of(roles),
     }
 }
 

@@ -6,10 +6,12 @@ use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::takeover::{Change, ChangeKind};
 
+use super::import::Import;
 use super::instances::Instance;
 use super::nodes::Nodes;
 use crate::engine::apps::tree::{Group, Tree};
 use crate::engine::tasks::reservation::{InstanceKey, Reservation};
+use crate::engine::tasks::task::Task;
 use crate::engine::{Rules, State};
 
 /// The stored state, and the ids of the apps and groups whose records cannot be read.
@@ -18,9 +20,12 @@ pub fn own_state(nodes: &Nodes) -> (State, BTreeSet<String>) {
     for (path, _) in nodes.below(OWN_DIRECTORY).filter(|(path, _)| !path.contains('~')) {
         let name = &path[OWN_DIRECTORY.len() + 1..];
         let (directory, id) = name.split_once('/').unwrap_or((name, ""));
-        if matches!(directory, "framework" | "apps" | "groups" | "tasks")
-            && let Some(record) = nodes.record(path)
+        if matches!(
+            directory,
+            "framework" | "apps" | "groups" | "tasks" | "deployments"
+        ) && let Some(record) = nodes.record(path)
             && state.restore(name, &record).is_err()
+            && directory != "deployments"
         {
             unreadable.insert(id.replace('_', "/"));
         }
@@ -96,13 +101,40 @@ pub fn volumes(known: &[Instance], present: &State) -> Vec<Change> {
         .collect()
 }
 
-/// The ids of the tasks that the original does not know as running.
-pub fn unknown_tasks(known: &[Instance], present: &State) -> Vec<String> {
+/// The tasks that the original does not know as running.
+pub fn unknown_tasks<'a>(known: &[Instance], present: &'a State) -> Vec<&'a Task> {
     let known = known.iter().map(|instance| &instance.task);
     let known: BTreeSet<&String> = known
         .filter(|task| !task.state.is_terminal())
         .map(|task| &task.id)
         .collect();
-    let ids = present.tasks.values().map(|task| &task.id);
-    ids.filter(|id| !known.contains(id)).cloned().collect()
+    present
+        .tasks
+        .values()
+        .filter(|task| !known.contains(&task.id))
+        .collect()
+}
+
+/// The original's apps that run, but keep none of their tasks. An app that keeps failing counts as running between its tasks too, so that
+/// the list stays the same until it is approved.
+pub fn outages(import: &Import, known: &[Instance], present: &State) -> Vec<String> {
+    let serving = known.iter().filter(|instance| instance.is_serving());
+    let kept = serving.filter_map(|instance| present.tasks.get(&instance.task.id));
+    let kept = kept.filter(|task| task.killed_at.is_none() && task.unreachable_since.is_none());
+    let kept: BTreeSet<&String> = kept.map(|task| &task.app).collect();
+    let is_running = |id: &String| {
+        let has_failed = present
+            .failures
+            .get(id)
+            .is_some_and(|it| !import.failures.contains(it));
+        let has_task = present
+            .tasks
+            .of(id)
+            .any(|task| task.killed_at.is_none() && task.unreachable_since.is_none());
+        has_task || has_failed && present.apps.get(id).is_some_and(|app| app.instances > 0)
+    };
+    let apps = import.tree.apps.keys();
+    apps.filter(|id| !kept.contains(id) && is_running(id))
+        .cloned()
+        .collect()
 }

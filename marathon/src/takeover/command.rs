@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand};
 
-use super::plan::Revert;
+use super::revert::Revert;
 
 /// The longest `--wait`, in seconds.
 const MAX_WAIT_SECONDS: u64 = 86_400;

@@ -8,20 +8,22 @@ use mesoscloud_marathon_api::stored::instance::ReservationState;
 use mesoscloud_marathon_api::stored::original::Layout;
 use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::stored::record::encode;
-use mesoscloud_marathon_api::takeover::Original;
+use mesoscloud_marathon_api::takeover::{Original, OriginalDeployment};
 use mesoscloud_marathon_api::task::IpAddress;
 use mesoscloud_marathon_api::time::Timestamp;
+use mesoscloud_marathon_api::validate::check_app;
 use serde::{Deserialize, Serialize};
 
 use super::instances::Instance;
 use super::layout::Stamp;
 use super::nodes::divide;
+use crate::engine::apps::deployment::Deployment;
 use crate::engine::apps::tree::{Group, Tree};
 use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::tasks::health::{Health, ShownHealth};
-use crate::engine::tasks::ports;
 use crate::engine::tasks::reservation::{Reservation, Stage};
 use crate::engine::tasks::task::{Task, TaskFailure};
+use crate::engine::tasks::{ports, readiness};
 use crate::engine::{Rules, State};
 use crate::mesos::TaskState;
 use crate::storage::versions;
@@ -33,11 +35,16 @@ pub struct Import {
     pub stamp: Stamp,
     pub framework: String,
     pub tree: Tree,
-    /// The other definitions that tasks have, by app and version.
+    /// The other definitions that tasks have or that deployments replace, by app and version.
     pub earlier: BTreeMap<String, BTreeMap<String, Shared<App>>>,
     /// The tasks that had not ended, by their ids.
     pub tasks: BTreeMap<String, ShownTask>,
-    failures: Vec<TaskFailure>,
+    pub failures: Vec<TaskFailure>,
+    #[serde(default)]
+    pub deployments: Vec<OriginalDeployment>,
+    /// The version that each app of these deployments had before.
+    #[serde(default)]
+    previous: BTreeMap<String, String>,
 }
 
 /// What the API adds to a task's node.
@@ -77,6 +84,8 @@ impl Import {
             stamp,
             framework: original.info.framework,
             earlier: BTreeMap::new(),
+            deployments: original.deployments,
+            previous: BTreeMap::new(),
             tasks: tasks.map(|task| (task.id.clone(), task)).collect(),
             failures: shown
                 .filter_map(|app| TaskFailure::deserialize(&app["lastTaskFailure"]).ok())
@@ -92,11 +101,35 @@ impl Import {
         }
     }
 
-    /// The apps and versions of which there are tasks, but no definitions.
+    /// The apps that a deployment changes.
+    pub fn deployed_apps(&self) -> BTreeSet<String> {
+        let apps = self.deployments.iter().flat_map(OriginalDeployment::apps);
+        apps.filter(|id| self.tree.apps.contains_key(*id))
+            .cloned()
+            .collect()
+    }
+
+    /// Notes which of an app's versions came before the present one.
+    pub fn add_versions(&mut self, app: &str, versions: &[Timestamp]) {
+        let present = self.tree.apps.get(app).map(|app| &app.version);
+        let versions = versions.iter().map(Timestamp::to_string);
+        if let Some(previous) = versions.filter(|version| Some(version) < present).max() {
+            self.previous.insert(app.to_owned(), previous);
+        }
+    }
+
+    /// The definition that an app's deployment replaces, unless the original has forgotten it or this Marathon could not run it.
+    pub fn previous(&self, app: &str) -> Option<&Shared<App>> {
+        self.definition(app, self.previous.get(app)?)
+            .filter(|app| check_app(app, None).is_ok())
+    }
+
+    /// The apps and versions that tasks have or that deployments replace, and whose definitions are missing.
     pub fn missing_versions(&self) -> BTreeSet<(String, String)> {
         let tasks = self.tasks.values();
         let versions = tasks.filter_map(|task| Some((task.app_id.clone(), task.version?.to_string())));
         versions
+            .chain(self.previous.clone())
             .filter(|(app, version)| self.definition(app, version).is_none())
             .collect()
     }
@@ -116,11 +149,14 @@ impl Import {
     }
 
     /// The state in which MesosCloud's Marathon goes on.
-    pub fn state(&self, instances: Vec<Instance>, now: Timestamp) -> State {
+    pub fn state(&self, instances: Vec<Instance>, deployments: Vec<Deployment>, now: Timestamp) -> State {
         let mut state = State::new(Rules::default());
         state.framework = Some(self.framework.clone());
         state.groups.extend(self.tree.groups.clone());
         state.apps.clone_from(&self.tree.apps);
+        for deployment in deployments {
+            state.deployments.insert(deployment);
+        }
         let failures = self
             .failures
             .iter()
@@ -144,6 +180,14 @@ impl Import {
             }
             if !task.state.is_terminal() {
                 self.complete(&mut task, app);
+                // The original does not store which of a deployment's tasks are ready, and old tasks must not give way to the others.
+                let is_deployed = state
+                    .deployments
+                    .of(&app.id)
+                    .is_some_and(|it| it.open.contains_key(&app.id));
+                if is_deployed && task.version >= app.version {
+                    task.readiness = readiness::checked_port(app).map(|_| Box::default());
+                }
                 state.tasks.insert(task);
             }
         }

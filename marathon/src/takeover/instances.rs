@@ -1,6 +1,8 @@
 //! The original's tasks, from its nodes. It stores each launch before it makes it, so these are complete at the moment when it stops,
 //! which no response of its API can be.
 
+use std::collections::BTreeMap;
+
 use mesoscloud_marathon_api::id::app_of;
 use mesoscloud_marathon_api::stored::instance::{ReservationState, StoredInstance};
 use mesoscloud_marathon_api::stored::original::Layout;
@@ -20,6 +22,27 @@ pub struct Instance {
     /// Its last task, which may have ended. It has no checks yet, and no role before 1.9.
     pub task: Task,
     pub reservation: Option<ReservationState>,
+}
+
+impl Instance {
+    /// Whether the original counts on its task.
+    pub fn is_serving(&self) -> bool {
+        !self.task.state.is_terminal() && self.task.killed_at.is_none()
+    }
+}
+
+/// The paths of the instances that have neither a task nor a reservation, by the ids of their apps.
+pub fn waiting(layout: Layout, nodes: &Nodes) -> BTreeMap<String, Vec<String>> {
+    let ([.., tasks], mut waiting) = (layout.paths(), BTreeMap::<_, Vec<_>>::new());
+    let is_empty = |stored: StoredInstance| stored.state.is_terminal() && stored.reservation.is_none();
+    for (path, node) in with_data(nodes, tasks) {
+        if StoredInstance::read(layout, &node.data).is_some_and(|stored| stored.is_none_or(is_empty))
+            && let Some(app) = path.rsplit(['/', ':']).next().and_then(app_of)
+        {
+            waiting.entry(app).or_default().push(path.clone());
+        }
+    }
+    waiting
 }
 
 /// All instances. The error is the path of a node that cannot be read.

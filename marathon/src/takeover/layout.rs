@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mesoscloud_marathon_api::stored::original::{ELECTIONS, Layout, STORAGE_VERSION};
+use mesoscloud_marathon_api::stored::original::{ELECTIONS, Layout, MIGRATION_MARK, STORAGE_VERSION};
 use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::takeover::MARK_NODE;
 use serde::{Deserialize, Serialize};
@@ -82,7 +82,7 @@ pub fn is_needed(path: &str) -> bool {
     };
     ELECTIONS.contains(&top)
         || [MARK_NODE, OWN_DIRECTORY].contains(&top)
-        || path == STORAGE_VERSION
+        || [STORAGE_VERSION, MIGRATION_MARK].contains(&path)
         || is_of(Layout::Flat)
         || is_of(Layout::Nested)
 }

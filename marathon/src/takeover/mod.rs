@@ -1,16 +1,21 @@
 //! `mesoscloud-marathon takeover`: goes on with the apps and tasks of an original Marathon, and back.
 //!
 //! Definitions are read from the original's API, in the form that this Marathon reads and checks anyway. ZooKeeper then proves that they
-//! have not changed, and has the tasks as they were when the original stopped. [`plan`] decides, without I/O; [`survey`] and [`session`]
-//! do the rest. [`crate::storage::admission`] keeps this Marathon from leading at the wrong moment.
+//! have not changed, and has the tasks as they were when the original stopped. [`plan`] and [`revert`] decide, without I/O;
+//! [`survey`], [`session`] and [`kill`] do the rest.
+//!
+//! [`crate::storage::admission`] keeps this Marathon from leading at the wrong moment.
 
 mod changes;
 mod command;
+mod deployments;
 mod import;
 mod instances;
+mod kill;
 mod layout;
 mod nodes;
 mod plan;
+mod revert;
 mod session;
 mod settings;
 mod survey;
@@ -99,8 +104,8 @@ async fn run(
     ensemble: Ensemble,
     masters: Masters,
 ) -> Result<Report, Stop> {
-    let session = Session::open(ensemble, settings.zk_session_timeout).await?;
-    let (survey, wait) = (Survey::new(settings, masters), command.wait());
+    let session = Session::open(ensemble, settings, &masters).await?;
+    let (survey, wait) = (Survey::new(settings, &masters), command.wait());
     let prepare = async || {
         let (import, _) = check(&session, &survey).await?;
         session
@@ -114,7 +119,7 @@ async fn run(
         Some(Step::Commit) => commit().await,
         Some(Step::Revert(flags)) => {
             session
-                .carry_out(wait, |nodes| plan::revert(nodes, flags, Timestamp::now()))
+                .carry_out(wait, |nodes| revert::revert(nodes, flags, Timestamp::now()))
                 .await
         }
         None => {
@@ -128,7 +133,7 @@ async fn run(
     }
 }
 
-async fn check(session: &Session, survey: &Survey<'_>) -> Result<(Import, Report), Stop> {
+async fn check(session: &Session<'_>, survey: &Survey<'_>) -> Result<(Import, Report), Stop> {
     let (began, before) = (Timestamp::now(), session.read().await?);
     plan::require_original(&before)?;
     let import = survey.read(&before).await?;

@@ -108,7 +108,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Makes operations in as few transactions as their sizes allow.
-    fn transact_in_parts(&mut self, operations: impl IntoIterator<Item = Operation>) {
+    pub fn transact_in_parts(&mut self, operations: impl IntoIterator<Item = Operation>) {
         let (mut part, mut size) = (Vec::new(), 0);
         for operation in operations {
             if size + operation.size() > MAX_SIZE && !part.is_empty() {

@@ -1,4 +1,4 @@
-//! What each command writes and reports, decided from a copy of the nodes.
+//! What `check`, `prepare` and `commit` write and report, decided from a copy of the nodes. [`super::revert`] has the way back.
 //!
 //! One transaction of `commit` fences the original and makes the records count, and one of `revert` does the opposite. All other writes
 //! change only what does not count at that moment. So wherever a command is killed, exactly one of the two Marathons can run.
@@ -9,14 +9,18 @@ use std::time::Duration;
 use mesoscloud_marathon_api::stored::original::{ELECTIONS, FENCE, STORAGE_VERSION};
 use mesoscloud_marathon_api::stored::own::OWN_DIRECTORY;
 use mesoscloud_marathon_api::stored::record::{decode, encode};
-use mesoscloud_marathon_api::takeover::{MARK_NODE, Mark, Obstacle, Outcome, Phase, Report};
+use mesoscloud_marathon_api::takeover::{
+    ContinuedDeployment, MARK_NODE, Mark, Obstacle, Outcome, Phase, Report,
+};
 use mesoscloud_marathon_api::time::Timestamp;
 
-use super::changes;
+use super::deployments;
 use super::import::{Import, ShownTask};
 use super::instances::{self, Instance};
+use super::kill::Kills;
 use super::layout::{Stamp, candidates};
 use super::nodes::{Nodes, Operation, Write, Writer, divide};
+use crate::engine::State;
 use crate::storage::admission;
 
 const IMPORT_NODE: &str = "takeover/import";
@@ -26,6 +30,8 @@ const MAX_CLOCK_SKEW: Duration = Duration::from_secs(60);
 /// The writes of a command, and its report if they all succeed.
 #[derive(Debug)]
 pub struct Plan {
+    /// They come before the writes.
+    pub kills: Option<Kills>,
     pub writes: Vec<Write>,
     pub report: Report,
 }
@@ -53,19 +59,19 @@ impl From<Report> for Stop {
     }
 }
 
-fn mark(nodes: &Nodes) -> Result<Option<Mark>, Obstacle> {
+pub fn mark(nodes: &Nodes) -> Result<Option<Mark>, Obstacle> {
     admission::read_mark(nodes.data(MARK_NODE)).map_err(Obstacle::lasting)
 }
 
-fn phase(phase: Phase) -> Vec<u8> {
+pub fn phase(phase: Phase) -> Vec<u8> {
     encode(&Mark::from(phase))
 }
 
-fn stored_import(nodes: &Nodes) -> Option<Import> {
+pub fn stored_import(nodes: &Nodes) -> Option<Import> {
     decode(&nodes.record(IMPORT_NODE)?).ok()
 }
 
-fn has_own_apps(nodes: &Nodes) -> bool {
+pub fn has_own_apps(nodes: &Nodes) -> bool {
     let records = ["apps", "tasks"].map(|name| nodes.below(&format!("{OWN_DIRECTORY}/{name}")));
     records
         .into_iter()
@@ -73,7 +79,7 @@ fn has_own_apps(nodes: &Nodes) -> bool {
         .any(|(_, node)| !node.data.is_empty())
 }
 
-fn count(number: usize, noun: &str) -> String {
+pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
@@ -93,7 +99,32 @@ pub fn require_original(nodes: &Nodes) -> Result<bool, Stop> {
     }
 }
 
-fn read_instances(import: &Import, nodes: &Nodes, now: Timestamp) -> Result<Vec<Instance>, Obstacle> {
+/// The address of the original that leads.
+pub fn leader(nodes: &Nodes) -> Result<String, Obstacle> {
+    candidates(nodes).into_iter().next().ok_or_else(|| {
+        Obstacle::transient(
+            "no original Marathon is a candidate for leader below the path of --zk; start the original, because the takeover needs its \
+             API. An original with --disable_ha joins no election, so the takeover could not tell whether it has stopped; restart it \
+             without that flag",
+        )
+    })
+}
+
+/// A report that names the deployments of an imported state.
+fn report_of(state: &State, outcome: Outcome, message: String) -> Report {
+    let deployments = state.deployments.iter().flat_map(|deployment| {
+        deployment.apps().map(|app| ContinuedDeployment {
+            app: app.clone(),
+            id: deployment.id.clone(),
+        })
+    });
+    Report {
+        deployments: deployments.collect(),
+        ..Report::new(outcome, message)
+    }
+}
+
+pub fn read_instances(import: &Import, nodes: &Nodes, now: Timestamp) -> Result<Vec<Instance>, Obstacle> {
     instances::read(import.layout, nodes, now).map_err(|path| {
         Obstacle::lasting(format!(
             "the original's node {path} in ZooKeeper cannot be read; kill that task with wipe=true"
@@ -140,12 +171,13 @@ pub fn check(import: &Import, before: &Nodes, after: &Nodes, now: Timestamp) -> 
         ))
         .into());
     }
+    let state = import.state(instances, deployments::unfinished(import, after), now);
     let (apps, tasks) = (
         count(tree.apps.len(), "app"),
-        import.state(instances, now).tasks.values().count(),
+        count(state.tasks.values().count(), "task"),
     );
-    let message = format!("{apps} with {} can be taken over", count(tasks, "task"));
-    Ok(Report::new(Outcome::Ready, message))
+    let message = format!("{apps} with {tasks} can be taken over");
+    Ok(report_of(&state, Outcome::Ready, message))
 }
 
 /// Stores an import that has passed [`check`].
@@ -161,6 +193,7 @@ pub fn prepare(nodes: &Nodes, import: &Import) -> Result<Plan, Stop> {
         count(import.tree.apps.len(), "app")
     );
     Ok(Plan {
+        kills: None,
         writes: writer.writes,
         report: Report::new(Outcome::Prepared, message),
     })
@@ -179,12 +212,14 @@ pub fn commit(nodes: &Nodes, now: Timestamp) -> Result<Plan, Stop> {
     let replaced =
         replaced.ok_or_else(|| changed("the original's apps have changed since they were read"))?;
     require_vacancy(nodes)?;
-    let state = import.state(read_instances(&import, nodes, now)?, now);
+    let instances = read_instances(&import, nodes, now)?;
+    let state = import.state(instances, deployments::unfinished(&import, nodes), now);
     let message = format!(
         "the original is fenced; start MesosCloud's Marathon, which continues with {} and {}",
         count(state.apps.len(), "app"),
         count(state.tasks.values().count(), "task")
     );
+    let report = report_of(&state, Outcome::TakenOver, message);
 
     let mut writer = Writer::new(nodes, MARK_NODE);
     writer.set_guard(phase(Phase::Prepared), Vec::new());
@@ -199,12 +234,13 @@ pub fn commit(nodes: &Nodes, now: Timestamp) -> Result<Plan, Stop> {
     };
     writer.set_guard(encode(&mark), operations);
     Ok(Plan {
+        kills: None,
         writes: writer.writes,
-        report: Report::new(Outcome::TakenOver, message),
+        report,
     })
 }
 
-fn require_vacancy(nodes: &Nodes) -> Result<(), Stop> {
+pub fn require_vacancy(nodes: &Nodes) -> Result<(), Stop> {
     let candidates = candidates(nodes);
     if candidates.is_empty() {
         return Ok(());
@@ -222,7 +258,7 @@ fn require_vacancy(nodes: &Nodes) -> Result<(), Stop> {
 
 /// Fails if a Marathon has stood for election since the nodes were read, and returns operations that fail if one stands at that moment.
 /// A transaction can only test whether a directory is empty by deleting it. Each Marathon creates its own again.
-fn hold_vacancy(writer: &mut Writer<'_>, nodes: &Nodes) -> Vec<Operation> {
+pub fn hold_vacancy(writer: &mut Writer<'_>, nodes: &Nodes) -> Vec<Operation> {
     let elections = ELECTIONS.map(str::to_owned);
     writer.writes.push(Write::Create(elections.to_vec()));
     for election in &elections {
@@ -232,97 +268,4 @@ fn hold_vacancy(writer: &mut Writer<'_>, nodes: &Nodes) -> Vec<Operation> {
             .push(Write::ExpectChildren(election.clone(), version));
     }
     elections.map(Operation::Delete).into()
-}
-
-/// The flags of `revert`.
-#[derive(Debug, Clone, Copy, Default, clap::Args)]
-#[command(rename_all = "snake_case")]
-pub struct Revert {
-    /// Only print what would happen. MesosCloud's Marathon can keep running
-    #[arg(long)]
-    pub dry_run: bool,
-    /// Revert even if that undoes changes to apps and groups
-    #[arg(long)]
-    pub discard_changes: bool,
-}
-
-pub fn revert(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Plan, Stop> {
-    let mut writer = Writer::new(nodes, MARK_NODE);
-    let is_fenced = nodes.data(STORAGE_VERSION) == Some(FENCE);
-    let mut report = Report::new(Outcome::Reverted, "the original is not fenced, and can run");
-    let mut operations = Vec::new();
-    match mark(nodes)? {
-        None if is_fenced || has_own_apps(nodes) => {
-            let reason = "ZooKeeper has no record of a takeover, so there is nothing to revert to; move the apps to a new original instead";
-            return Err(Obstacle::lasting(reason).into());
-        }
-        None => return Err(report.into()),
-        Some(mark) if mark.phase == Phase::Committed => {
-            report = consequences(nodes, flags, now)?;
-            require_vacancy(nodes)?;
-            operations = hold_vacancy(&mut writer, nodes);
-            if is_fenced {
-                operations.push(Operation::Set(STORAGE_VERSION.to_owned(), mark.storage_version));
-            }
-        }
-        Some(_) if flags.dry_run => return Err(report.into()),
-        Some(_) => {}
-    }
-    writer.set_guard(phase(Phase::Void), operations);
-    writer.remove(OWN_DIRECTORY);
-    writer.remove(MARK_NODE);
-    Ok(Plan {
-        writes: writer.writes,
-        report,
-    })
-}
-
-/// The report of the way back after a commit. Stops unless it is to be taken now.
-fn consequences(nodes: &Nodes, flags: Revert, now: Timestamp) -> Result<Report, Stop> {
-    let is_intact = |import: &Import| match nodes.data(STORAGE_VERSION) {
-        Some(FENCE) => Stamp::of(import.layout, nodes).is_unchanged_since(&import.stamp),
-        // Somebody has taken the fence away, and the original may have run since.
-        version => version.is_some(),
-    };
-    let import = stored_import(nodes).filter(is_intact).ok_or_else(|| {
-        Obstacle::lasting("the original's data has been deleted, so the takeover cannot be reverted; move the apps to a new original instead")
-    })?;
-    let (present, unreadable) = changes::own_state(nodes);
-    if nodes.0.contains_key(OWN_DIRECTORY) && present.framework.as_ref() != Some(&import.framework) {
-        let reason = "the original's framework has been torn down, so the takeover cannot be reverted; move the apps to a new original \
-             instead";
-        return Err(Obstacle::lasting(reason).into());
-    }
-    let known = read_instances(&import, nodes, now)?;
-    let mut changes = changes::volumes(&known, &present);
-    changes.extend(changes::since(&import.tree, &present, &unreadable));
-    let restarts = changes::unknown_tasks(&known, &present);
-    let cost = format!(
-        "undoes {} and restarts {}",
-        count(changes.len(), "change"),
-        count(restarts.len(), "task")
-    );
-    let (outcome, message) = if !changes.is_empty() && !flags.discard_changes {
-        (
-            Outcome::Unconfirmed,
-            format!("reverting {cost}; confirm that with --discard_changes"),
-        )
-    } else if flags.dry_run {
-        (Outcome::Ready, format!("reverting {cost}"))
-    } else {
-        (
-            Outcome::Reverted,
-            format!("the fence was removed; start the original, which {cost}"),
-        )
-    };
-    let report = Report {
-        changes,
-        restarts,
-        ..Report::new(outcome, message)
-    };
-    if outcome == Outcome::Reverted {
-        Ok(report)
-    } else {
-        Err(report.into())
-    }
 }

@@ -11,6 +11,8 @@ use zookeeper_client as zk;
 use super::layout::is_needed;
 use super::nodes::{Node, Nodes, Operation, Write};
 use super::plan::{Plan, Stop};
+use crate::leader::masters::Masters;
+use crate::settings::Settings;
 use crate::storage::error::is_connection_loss;
 use crate::storage::zookeeper::{self, Ensemble};
 
@@ -26,16 +28,27 @@ impl From<zk::Error> for Stop {
     }
 }
 
-pub struct Session {
+pub struct Session<'a> {
+    settings: &'a Settings,
+    masters: &'a Masters,
     client: zk::Client,
     ensemble: Ensemble,
 }
 
-impl Session {
-    pub async fn open(ensemble: Ensemble, session_timeout: Duration) -> Result<Self, zk::Error> {
-        let client = timeout(CONNECT_TIMEOUT, ensemble.connect(session_timeout)).await;
+impl<'a> Session<'a> {
+    pub async fn open(
+        ensemble: Ensemble,
+        settings: &'a Settings,
+        masters: &'a Masters,
+    ) -> Result<Self, zk::Error> {
+        let client = timeout(CONNECT_TIMEOUT, ensemble.connect(settings.zk_session_timeout)).await;
         let client = client.map_err(|_| zk::Error::Timeout)?;
-        Ok(Self { client, ensemble })
+        Ok(Self {
+            settings,
+            masters,
+            client,
+            ensemble,
+        })
     }
 
     fn path(&self, path: &str) -> String {
@@ -99,7 +112,16 @@ impl Session {
         let (deadline, mut attempt) = (Instant::now() + wait, 1);
         loop {
             let result = match self.read().await.map(|nodes| plan(&nodes)) {
-                Ok(Ok(Plan { writes, report })) => self.write_all(&writes).await.map(|()| Some(report)),
+                Ok(Ok(Plan {
+                    kills,
+                    writes,
+                    report,
+                })) => {
+                    if let Some(kills) = kills {
+                        kills.run(self.settings, self.masters).await?;
+                    }
+                    self.write_all(&writes).await.map(|()| Some(report))
+                }
                 Ok(Err(stop)) if stop.needs_vacancy && Instant::now() < deadline => {
                     let waited = timeout_at(deadline, self.wait_for_vacancy()).await;
                     waited.unwrap_or(Ok(())).map(|()| None)

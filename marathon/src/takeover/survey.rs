@@ -11,14 +11,16 @@ use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Method, Request, StatusCode};
 use mesoscloud_marathon_api::stored::original::Layout;
 use mesoscloud_marathon_api::takeover::{Obstacle, Original, Report, Responses, read_definition};
+use mesoscloud_marathon_api::time::Timestamp;
+use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::import::Import;
-use super::layout::{Stamp, candidates};
+use super::layout::Stamp;
 use super::nodes::Nodes;
-use super::plan::Stop;
+use super::plan::{self, Stop};
 use super::settings::setting_obstacles;
 use crate::leader::http::{HttpClient, http_client};
 use crate::leader::masters::Masters;
@@ -26,7 +28,7 @@ use crate::mesos::Frameworks;
 use crate::settings::Settings;
 
 /// How long it may take to connect, or to find the leading master.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The original takes long to show thousands of apps.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_RESPONSE_BYTES: usize = 128 << 20;
@@ -35,12 +37,12 @@ const MAX_PENDING_REQUESTS: usize = 4;
 
 pub struct Survey<'a> {
     settings: &'a Settings,
-    masters: Masters,
+    masters: &'a Masters,
     http: HttpClient,
 }
 
 impl<'a> Survey<'a> {
-    pub fn new(settings: &'a Settings, masters: Masters) -> Self {
+    pub fn new(settings: &'a Settings, masters: &'a Masters) -> Self {
         Self {
             settings,
             masters,
@@ -51,12 +53,7 @@ impl<'a> Survey<'a> {
 
     /// Reads the original that leads in these nodes, or names all that stands in the way.
     pub async fn read(&self, nodes: &Nodes) -> Result<Import, Stop> {
-        let leader = &candidates(nodes).into_iter().next().ok_or_else(|| {
-            Obstacle::transient(
-                "no original Marathon is a candidate for leader below the path of --zk; start the original, because the takeover needs its \
-                 API",
-            )
-        })?;
+        let leader = &plan::leader(nodes)?;
         let get = async |path| Ok::<_, Obstacle>(self.get(leader, path).await?.unwrap_or_default());
         let responses = Responses {
             info: get(Responses::INFO).await?,
@@ -82,6 +79,14 @@ impl<'a> Survey<'a> {
             Stamp::of(Layout::of(original.info.version), nodes),
         );
         let mut import = Import::new(original, stamp);
+        let apps = import.deployed_apps();
+        let lists =
+            stream::iter(&apps).map(async |app| self.get(leader, &format!("/v2/apps{app}/versions")).await);
+        let lists: Vec<Option<Value>> = lists.buffered(MAX_PENDING_REQUESTS).try_collect().await?;
+        for (app, list) in apps.iter().zip(lists) {
+            let versions = list.and_then(|list| Vec::<Timestamp>::deserialize(&list["versions"]).ok());
+            import.add_versions(app, &versions.unwrap_or_default());
+        }
         let paths = import.missing_versions().into_iter();
         let paths: Vec<String> = paths
             .map(|(app, version)| format!("/v2/apps{app}/versions/{version}"))
@@ -124,8 +129,7 @@ impl<'a> Survey<'a> {
     async fn check_principal(&self, framework: &str) -> Result<(), Obstacle> {
         let failed =
             |error: String| Obstacle::transient(format!("cannot query the Mesos master: {error}; try again"));
-        let master = self
-            .leading_master()
+        let master = leading_master(self.settings, self.masters)
             .await
             .ok_or_else(|| failed("there is no leader".to_owned()))?;
         let own = self.settings.mesos_principal.as_deref();
@@ -171,16 +175,6 @@ impl<'a> Survey<'a> {
         }
     }
 
-    async fn leading_master(&self) -> Option<String> {
-        let (sender, mut detected) = watch::channel(None);
-        tokio::select! {
-            () = self.masters.clone().watch(self.settings.zk_session_timeout, sender) => None,
-            found = timeout(CONNECT_TIMEOUT, detected.wait_for(Option::is_some)) => {
-                found.ok()?.ok()?.clone().map(|(_, address)| address)
-            }
-        }
-    }
-
     async fn send(
         &self,
         method: Method,
@@ -209,5 +203,16 @@ impl<'a> Survey<'a> {
         let result = timeout(RESPONSE_TIMEOUT, exchange).await;
         let result = result.map_err(|_| format!("no response within {RESPONSE_TIMEOUT:?}"))?;
         result.map_err(|error| error.to_string())
+    }
+}
+
+/// The address of the leading master.
+pub async fn leading_master(settings: &Settings, masters: &Masters) -> Option<String> {
+    let (sender, mut detected) = watch::channel(None);
+    tokio::select! {
+        () = masters.clone().watch(settings.zk_session_timeout, sender) => None,
+        found = timeout(CONNECT_TIMEOUT, detected.wait_for(Option::is_some)) => {
+            found.ok()?.ok()?.clone().map(|(_, address)| address)
+        }
     }
 }

@@ -52,6 +52,13 @@ fn one_line_takes_the_apps_over_and_an_approval_gives_them_back() -> Result {
         let of_api =
             Requests::start_at(fixture, (&cloud.namespace, "old-marathon-proxy"), "/v2/apps", 20).await?;
 
+        // It has no port, so the Service of the apps stays as it is.
+        let mut worker = app("/worker");
+        (worker["cmd"], worker["portDefinitions"]) = (json!("exec sleep 1000"), json!([]));
+        worker["healthChecks"] = json!([{"protocol": "COMMAND", "command": {"value": "true"}, "intervalSeconds": 2, "timeoutSeconds": 1}]);
+        marathon.post(&worker).await?;
+        let first = marathon.wait_for_healthy_task("/worker", None).await?;
+
         let before = cloud.pod_identities().await?;
         cloud.patch_spec(&implementation("MesosCloud")).await?;
         let blocked = cloud
@@ -91,12 +98,17 @@ fn one_line_takes_the_apps_over_and_an_approval_gives_them_back() -> Result {
 
         marathon.post(&app("/new")).await?;
         let new = marathon.wait_for_healthy_task("/new", None).await?;
+        marathon.kill_tasks("/worker").await?;
+        let second = marathon.wait_for_healthy_task("/worker", Some(&first.id)).await?;
         cloud.patch_spec(&implementation("Mesosphere")).await?;
         let asked = cloud
             .wait_for_condition("Stalled", "True", "RevertNotApproved")
             .await?;
         println!("{}", asked.message);
-        assert_contains_all(&asked.message, &["/new was created", &new.id]);
+        assert_contains_all(
+            &asked.message,
+            &["/new was created", &new.id, "takes down 1 app (/worker)"],
+        );
         let approval = asked.message.rsplit_once("kubectl ").context("a command")?.1;
         let approval: Vec<_> = ["--context", CONTEXT]
             .into_iter()
@@ -106,6 +118,8 @@ fn one_line_takes_the_apps_over_and_an_approval_gives_them_back() -> Result {
         assert_eq!(cloud.wait_until_settled().await?.takeover, None);
         assert!(marathon.tasks("/new").await.is_err());
         assert_eq!(marathon.wait_for_healthy_task("/web", None).await?.id, task.id);
+        let third = marathon.wait_for_healthy_task("/worker", Some(&first.id)).await?;
+        assert_ne!(third.id, second.id);
 
         of_apps.assert_none_failed("the way back").await?;
         assert_eq!(

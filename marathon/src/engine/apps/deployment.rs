@@ -111,6 +111,11 @@ impl Deployment {
             );
             return Err(ValidationError::invalid("/", &error));
         }
+        Ok(Self::new(version, original, target, steps))
+    }
+
+    /// A deployment at the first of these steps.
+    pub fn new(version: String, original: Tree, target: Tree, steps: Shared<Vec<Step>>) -> Self {
         let mut deployment = Self {
             id: Uuid::new_v4().to_string(),
             version,
@@ -123,7 +128,7 @@ impl Deployment {
             plan_bytes: 0,
         };
         deployment.begin();
-        Ok(deployment)
+        deployment
     }
 
     /// Prepares what follows from the steps. All apps of the present one count as not done.

@@ -9,7 +9,7 @@ use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::state::State;
 
 impl State {
-    /// All records of a state without deployments, whose framework, groups, apps and tasks have just been filled in.
+    /// All records of a state whose framework, groups, apps, tasks and deployments have just been filled in.
     pub fn into_imported_records(mut self) -> Vec<Change> {
         let mut keys = vec![Key::Framework];
         for (id, group) in &self.groups {
@@ -18,12 +18,15 @@ impl State {
             keys.push(Key::Group(id.clone()));
         }
         for (id, app) in &self.apps {
-            // Its deployment was cancelled, and the original would not have replaced these tasks either.
-            if self.tasks.of(id).any(|task| is_outdated(app, task)) {
+            // Its upgrade was cancelled, and the original would not have replaced these tasks either.
+            let is_upgraded = self.deployments.of(id).is_some_and(|it| it.restarts(id));
+            if !is_upgraded && self.tasks.of(id).any(|task| is_outdated(app, task)) {
                 self.halted.insert(id.clone());
             }
             keys.extend([Key::App(id.clone()), Key::Tasks(id.clone())]);
         }
+        let deployments = self.deployments.iter();
+        keys.extend(deployments.map(|it| Key::Deployment(it.version.clone())));
         let mut records = self.records(&keys);
         records.extend(DowngradeGuard::new(&self).update(&self, &BTreeSet::new()));
         records

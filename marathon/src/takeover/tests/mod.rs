@@ -1,8 +1,10 @@
 //! The commands on the recorded nodes of a real original, in a ZooKeeper that is a map.
 
+mod deployments;
 mod real_versions;
 mod recording;
 mod unchanged;
+mod way_back;
 mod zookeeper;
 
 use std::collections::BTreeSet;
@@ -26,7 +28,8 @@ use super::changes::own_state;
 use super::import::Import;
 use super::layout::Stamp;
 use super::nodes::{Nodes, Operation, Write};
-use super::plan::{self, Plan, Revert, Stop};
+use super::plan::{self, Plan, Stop};
+use super::revert::Revert;
 
 const RECORDED: &str = include_str!("../../../tests/recorded/takeover-1.11.24.json");
 const ROOT: &str = "state/group/2/root";
@@ -37,7 +40,7 @@ const DISCARD: Revert = Revert {
     discard_changes: true,
 };
 
-/// The recording as if its five deployments had been cancelled.
+/// A recording with five deployments.
 fn recorded() -> (Nodes, Import) {
     let recorded: Value = serde_json::from_str(RECORDED).unwrap();
     let mut nodes = Nodes::default();
@@ -48,12 +51,22 @@ fn recorded() -> (Nodes, Import) {
         info: recorded["info"].clone(),
         groups: recorded["groups"].clone(),
         pods: None,
-        deployments: json!([]),
+        deployments: recorded["deployments"].clone(),
     };
     let mut import = Import::new(
         Original::read(&responses).unwrap(),
         Stamp::of(Layout::Nested, &nodes),
     );
+    for app in import.deployed_apps() {
+        let (paths, prefix) = (
+            recorded["versions"].as_object().unwrap().keys(),
+            format!("/v2/apps{app}/versions/"),
+        );
+        let versions: Vec<_> = paths
+            .filter_map(|path| path.strip_prefix(&prefix)?.parse().ok())
+            .collect();
+        import.add_versions(&app, &versions);
+    }
     for (app, version) in import.missing_versions() {
         if let Some(shown) = recorded["versions"].get(format!("/v2/apps{app}/versions/{version}")) {
             import.add_earlier(read_definition(shown, None).unwrap());
@@ -67,7 +80,7 @@ fn commit(nodes: &Nodes) -> Result<Plan, Stop> {
 }
 
 fn revert(nodes: &Nodes) -> Result<Plan, Stop> {
-    plan::revert(nodes, DISCARD, NOW)
+    super::revert::revert(nodes, DISCARD, NOW)
 }
 
 fn prepared() -> Nodes {
@@ -300,7 +313,7 @@ fn the_way_back_names_each_change_and_needs_a_confirmation() {
     ] {
         let mut nodes = taken_over();
         nodes.set(&format!("mesoscloud/{name}"), &data);
-        let report = nodes.run(|nodes| plan::revert(nodes, Revert::default(), NOW));
+        let report = nodes.run(|nodes| super::revert::revert(nodes, Revert::default(), NOW));
         let kinds: Vec<ChangeKind> = report.changes.iter().map(|change| change.kind).collect();
         assert_eq!(
             (kinds.as_slice(), report.restarts.len()),

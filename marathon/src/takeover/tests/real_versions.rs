@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::recording::{BEFORE_TAKEOVER, Recording};
 use crate::engine::tasks::reservation::attempt_of;
+use crate::takeover::plan;
 
 #[test]
 fn every_task_that_runs_in_mesos_is_taken_over() {
@@ -39,4 +40,10 @@ fn no_task_gets_an_id_that_the_original_would_use_after_the_way_back() {
             }
         }
     }
+}
+
+#[test]
+fn the_flag_that_keeps_an_original_out_of_the_election_is_named() {
+    let obstacle = plan::leader(&Recording::load("1.11.24-without-ha").nodes()).unwrap_err();
+    assert!(obstacle.reason.contains("--disable_ha"), "{obstacle}");
 }

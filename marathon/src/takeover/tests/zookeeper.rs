@@ -68,7 +68,7 @@ impl Nodes {
 
     pub(super) fn run(&mut self, command: impl Fn(&Self) -> Result<Plan, Stop>) -> Report {
         match command(self) {
-            Ok(Plan { writes, report }) => {
+            Ok(Plan { writes, report, .. }) => {
                 assert!(writes.iter().all(|write| self.apply(write)));
                 report
             }

@@ -2,6 +2,7 @@
 
 mod steps;
 mod volumes;
+mod way_back;
 
 use mesoscloud_marathon_api::takeover::{ChangeKind, Outcome};
 use mesoscloud_support::mesos::Mesos;
@@ -9,7 +10,7 @@ use mesoscloud_support::{eventually, seconds};
 use serde_json::json;
 
 use self::steps::{
-    NEW, OLD, Processes, cancel_deployment, crash, ended, expect, get, ready, send, servers, stop, takeover,
+    NEW, OLD, Processes, SOON, crash, ended, expect, get, ready, send, servers, stop, takeover,
 };
 
 async fn every_task_keeps_its_process(version: &str) {
@@ -20,16 +21,17 @@ async fn every_task_keeps_its_process(version: &str) {
     let mut web = processes.app("/shop/web", 2);
     web["healthChecks"] = json!([{"protocol": "COMMAND", "command": {"value": "true"}}]);
     tokio::join!(standby.start_app(&web), async {
-        original.start_app(&processes.app("/halted", 1)).await
+        original.start_app(&processes.app("/stuck", 1)).await
     });
-    // A cancelled upgrade leaves a task of the version before, and an app that fails keeps launching.
-    send(&original, "PUT", "/v2/apps/halted", json!({"mem": 1e9})).await;
-    let report = expect(&site, "check", Outcome::Blocked).await;
-    assert_eq!(
-        (report.obstacles[0].app.as_deref(), report.needs_user()),
-        (Some("/halted"), false)
-    );
-    cancel_deployment(&original).await;
+    // An upgrade is stuck, because its task fits nowhere, and an app that fails keeps launching.
+    send(&original, "PUT", "/v2/apps/stuck", json!({"mem": 1e9})).await;
+    let report = expect(&site, "check", Outcome::Ready).await;
+    let stuck = report
+        .deployments
+        .into_iter()
+        .find(|it| it.app == "/stuck")
+        .unwrap()
+        .id;
     send(
         &original,
         "POST",
@@ -37,7 +39,6 @@ async fn every_task_keeps_its_process(version: &str) {
         json!({"id": "/failing", "cmd": "exit 3", "cpus": 0.1}),
     )
     .await;
-    cancel_deployment(&original).await;
     let (before, framework) = (processes.living(3).await, original.framework_id().await);
     let served = servers(&original, "/shop/web").await;
 
@@ -77,6 +78,10 @@ async fn every_task_keeps_its_process(version: &str) {
             .all(|(other, process)| other == id || after.get(other) == Some(process)),
         "{after:?}"
     );
+    send(&own, "DELETE", &format!("/v2/deployments/{stuck}"), json!({})).await;
+    assert_eq!(get(&own, "/v2/apps/stuck").await["app"]["mem"], 32.0);
+    own.wait_for_tasks("/stuck").await;
+    assert_eq!(processes.living(3).await, after);
 }
 
 #[tokio::test]
@@ -152,7 +157,7 @@ async fn the_way_back_says_what_it_undoes_and_a_second_takeover_works() {
         "{log}"
     );
 
-    let original = ready(site.start_original(NEW, &[])).await;
+    let original = ready(site.start_original(NEW, &[SOON])).await;
     assert_eq!(processes.living(1).await, before);
     expect(&site, "prepare", Outcome::Prepared).await;
     stop(original).await;

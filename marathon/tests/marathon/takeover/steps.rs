@@ -12,6 +12,8 @@ use tokio::task::spawn_blocking;
 
 pub const NEW: &str = "1.11.24";
 pub const OLD: &str = "1.1.1";
+/// Makes the original reconcile its tasks and check its apps' scale after one second, instead of fifteen.
+pub const SOON: (&str, &str) = ("MARATHON_RECONCILIATION_INITIAL_DELAY", "1000");
 
 /// Runs a command to its end.
 pub async fn takeover(site: &Site, line: &str, settings: &[(&str, &str)]) -> Report {

@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | `Prepare` | `Commit` | `Prepare` | `Prepare` |
 //! | `Commit` | our Marathon | `Prepare`, with the original | `Commit` |
-//! | `Preview` | if it is approved, `Revert`; `Confirm` first if changes are undone | `Preview` | `Preview` |
+//! | `Preview` | if it is approved, `Revert`; `Confirm` first if changes are undone or apps will be down | `Preview` | `Preview` |
 //! | `Confirm` | `Revert`, if it is still approved | `Preview`, with our Marathon | `Confirm` |
 //! | `Revert` | the original | `Preview`, with our Marathon | `Revert` |
 //!
@@ -106,9 +106,7 @@ pub fn next(seen: &Seen) -> Next {
             discards_changes: false,
         }),
         (Step::Preview | Step::Confirm, Outcome::Ready | Outcome::Unconfirmed) => {
-            // The tasks that restart are left out, because they change by themselves.
-            let hash = content_hash(&(seen.generation, &result.changes, result.omitted.changes));
-            let code = Some(format!("{hash:.8}"));
+            let code = Some(approval_code(seen.generation, result));
             if seen.approval == code {
                 let discards_changes = result.outcome == Outcome::Unconfirmed;
                 return begin(match record.step {
@@ -157,6 +155,15 @@ impl Seen {
             setback,
         }
     }
+}
+
+/// The tasks that restart are left out, because they change by themselves. Without outages, the code is that of earlier releases.
+fn approval_code(generation: Option<i64>, report: &Report) -> String {
+    let mut hash = content_hash(&(generation, &report.changes, report.omitted.changes));
+    if !report.outages.is_empty() {
+        hash = content_hash(&(hash, &report.outages, report.omitted.outages));
+    }
+    format!("{hash:.8}")
 }
 
 /// A report as it stands in a condition.
@@ -286,6 +293,22 @@ mod tests {
             let mut seen = preview(step, ids);
             (seen.approval, seen.generation) = (approval.clone(), Some(generation));
             assert_eq!(summary(&seen), expected, "{ids:?} {generation}");
+        }
+    }
+
+    #[test]
+    fn an_approval_names_the_apps_that_will_be_down_and_holds_only_for_them() {
+        let preview = |apps: &[&str]| {
+            let mut report = Report::new(Unconfirmed, "");
+            report.outages = apps.iter().map(|app| (*app).to_owned()).collect();
+            ended(Step::Preview, report)
+        };
+        let setback = record(&preview(&["/a"])).setback.unwrap();
+        assert!(setback.message.contains("/a will be down"), "{setback:?}");
+        for (apps, expected) in [(&["/a"][..], "Confirm in 0"), (&["/a", "/b"], "Preview in 20")] {
+            let mut seen = preview(apps);
+            seen.approval.clone_from(&setback.code);
+            assert_eq!(summary(&seen), expected, "{apps:?}");
         }
     }
 
