@@ -147,6 +147,10 @@ impl Allocator {
         roles.map(|(_, role)| role)
     }
 
+    pub fn has_active_role(&self) -> bool {
+        self.roles.values().any(|role| role.is_active)
+    }
+
     pub fn expire_filters(&mut self) {
         for role in self.roles.values_mut() {
             role.filters.clear();

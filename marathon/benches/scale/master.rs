@@ -81,6 +81,11 @@ impl Master {
         self.cluster.lock().unwrap().offers_made
     }
 
+    /// Whether Marathon has a role that it has not suppressed.
+    pub fn wants_offers(&self) -> bool {
+        self.cluster.lock().unwrap().allocator.has_active_role()
+    }
+
     /// Skips the time until all filters have expired: offers the agents with these resources, and waits for Marathon's response. No task
     /// may be running.
     pub async fn offer_again(&self, agents: Vec<Resources>) {

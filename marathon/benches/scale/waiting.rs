@@ -2,7 +2,7 @@
 
 use mesoscloud_support::marathon::{Marathon, Site};
 use mesoscloud_support::zookeeper::ZooKeeper;
-use mesoscloud_support::{free_port, http};
+use mesoscloud_support::{eventually, free_port, http, seconds};
 use serde_json::{Value, json};
 
 use crate::allocator::Resources;
@@ -73,6 +73,10 @@ async fn measure(apps: usize) -> Figures {
     }
     let queue = http::get(marathon.port, "/v2/queue").await.unwrap().json();
     assert_eq!(queue["queue"].as_array().unwrap().len(), apps);
+    eventually("Marathon wants offers", seconds(30), async || {
+        master.wants_offers().then_some(())
+    })
+    .await;
 
     let changed = cpu_per_round(&master, &marathon, |round| agents(count, round)).await;
     let same = cpu_per_round(&master, &marathon, |_| agents(count, 0)).await;
