@@ -61,6 +61,8 @@ pub struct State {
     pub(super) secrets: Secrets,
     /// The roles for which the master does not register the framework, and why.
     pub refused_roles: BTreeMap<String, String>,
+    /// The roles of the present subscription.
+    pub accepted_roles: BTreeSet<String>,
     /// Deployments that are not complete yet.
     pub deployments: Deployments,
     /// Apps whose deployment was given up. Their outdated tasks are not replaced.
@@ -116,6 +118,7 @@ impl State {
             unknown_reservations: BTreeSet::new(),
             secrets: Secrets::default(),
             refused_roles: BTreeMap::new(),
+            accepted_roles: BTreeSet::new(),
             deployments: Deployments::default(),
             halted: BTreeSet::new(),
             backoff: Backoff::default(),

@@ -1,4 +1,4 @@
-//! Random apps, and what their users do to them. Every app fits the agents.
+//! Random apps, and what their users do to them. Every app fits the agents, until a user makes a mistake.
 
 use mesoscloud_marathon_api::app::App;
 use rand::RngExt as _;
@@ -12,6 +12,8 @@ use crate::engine::apps::draft::Draft;
 pub(super) const APPS: [&str; 4] = ["/a", "/b/c", "/b/d", "/e"];
 /// Those that have volumes if there is a role.
 pub(super) const RESIDENT_APPS: [&str; 2] = ["/a", "/b/d"];
+/// The word in the command of a release that may not work.
+const MISTAKE: &str = "mistake";
 /// As many as there are agents.
 const MAX_INSTANCES: i32 = 4;
 
@@ -38,11 +40,17 @@ pub(super) fn random_app(random: &mut StdRng, id: &str, role: &str) -> App {
         check["maxConsecutiveFailures"] = json!(maximum);
         json!([check])
     };
-    let (tcp, command) = (
+    let (tcp, by_mesos) = (
         json!({"protocol": "TCP"}),
         json!({"protocol": "COMMAND", "command": {"value": "x"}}),
     );
-    let checks = json!([[], check(tcp.clone(), 0), check(tcp, 2), check(command, 0)]);
+    let checks = json!([
+        [],
+        check(tcp.clone(), 0),
+        check(tcp, 2),
+        check(by_mesos.clone(), 0),
+        check(by_mesos, 3)
+    ]);
     let readiness = json!([[], [], [{"portName": "default", "intervalSeconds": 2, "timeoutSeconds": 1}]]);
     let absences = json!([
         "disabled",
@@ -52,8 +60,8 @@ pub(super) fn random_app(random: &mut StdRng, id: &str, role: &str) -> App {
     ]);
     let shares = json!([0, 0.3, 0.5, 1]);
     let mut definition = json!({
-        "role": role,
-        "cmd": format!("sleep {}", random.random_range(0..3)),
+        "role": if id == "/b/d" || id == "/b/c" && random.random() { "b" } else { role },
+        "cmd": "x",
         "instances": random.random_range(0..=MAX_INSTANCES),
         "constraints": one_of(random, &constraints),
         "healthChecks": one_of(random, &checks),
@@ -72,7 +80,50 @@ pub(super) fn random_app(random: &mut StdRng, id: &str, role: &str) -> App {
         // It would rightly wait for ever for an agent that has got a new id.
         definition["unreachableStrategy"] = json!({});
     }
-    App::read(None, Some(id), &definition).unwrap()
+    let mut app = App::read(None, Some(id), &definition).unwrap();
+    app.cmd = Some(command(random, &app, None));
+    app
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mistake {
+    FitsNowhere,
+    NeverHealthy,
+    NeverReady,
+}
+
+/// One of a few commands for an app, in the words of [`super::process::Process::launch`].
+fn command(random: &mut StdRng, app: &App, mistake: Option<Mistake>) -> String {
+    let mut words = vec![format!("v{}", random.random_range(0..3))];
+    words.extend(mistake.map(|_| MISTAKE.to_owned()));
+    if !app.health_checks.is_empty() {
+        words.push("checked".to_owned());
+        words.extend((mistake == Some(Mistake::NeverHealthy)).then(|| "sick".to_owned()));
+    }
+    if !app.readiness_checks.is_empty() {
+        let seconds = if mistake == Some(Mistake::NeverReady) {
+            1_000_000
+        } else {
+            3
+        };
+        words.push(format!("warmup={seconds}"));
+    }
+    words.join(" ")
+}
+
+/// The next release of an app.
+fn next_release(random: &mut StdRng, app: &App, mistake: Option<Mistake>) -> App {
+    let mut app = app.clone();
+    app.cmd = Some(command(random, &app, mistake));
+    // The resources of an app with volumes cannot be changed.
+    if !app.is_resident() {
+        app.cpus = if mistake == Some(Mistake::FitsNowhere) {
+            1e6
+        } else {
+            1.0
+        };
+    }
+    app
 }
 
 impl World {
@@ -82,6 +133,49 @@ impl World {
             change(draft);
             Ok(())
         });
+        self.note_definitions();
+    }
+
+    /// Forces a new release of these apps in one change. It often has a mistake, and sometimes also scales.
+    pub(super) fn release(&mut self, ids: &[&str]) {
+        let mistakes = [
+            None,
+            Some(Mistake::FitsNowhere),
+            Some(Mistake::NeverHealthy),
+            Some(Mistake::NeverReady),
+        ];
+        let mut releases = Vec::new();
+        for app in ids.iter().filter_map(|id| self.marathon.apps.get(*id)) {
+            let mistake = *mistakes.choose(&mut self.random).unwrap();
+            let mut app = next_release(&mut self.random, app, mistake);
+            if self.random.random_bool(0.2) {
+                app.instances = self.random.random_range(1..=MAX_INSTANCES);
+            }
+            releases.push(app);
+        }
+        self.put_apps(releases);
+    }
+
+    pub(super) fn correct_mistakes(&mut self) {
+        let apps = self.marathon.apps.values();
+        let faulty = apps.filter(|app| app.cmd.as_ref().is_some_and(|it| it.contains(MISTAKE)));
+        let releases = faulty
+            .map(|app| next_release(&mut self.random, app, None))
+            .collect();
+        self.put_apps(releases);
+    }
+
+    fn put_apps(&mut self, apps: Vec<App>) {
+        if !apps.is_empty() {
+            self.change(true, |draft| {
+                apps.into_iter().all(|app| draft.put_app(app).is_ok())
+            });
+        }
+    }
+
+    pub(super) fn kill(&mut self, task: &str) {
+        self.condemned.insert(task.to_owned());
+        self.marathon.kill_task(task);
     }
 
     /// Somebody changes an app, or what is done for it.
@@ -98,10 +192,13 @@ impl World {
             (1 | 2, _) if exists => self.change(force, |draft| draft.scale_app(id, |_| instances)),
             (3, _) if exists => self.change(force, |draft| draft.restart_app(id)),
             (4, Some(deployment)) => drop(self.marathon.give_up(&deployment)),
-            (5, Some(deployment)) => drop(self.marathon.roll_back(&deployment)),
+            (5, Some(deployment)) => {
+                drop(self.marathon.roll_back(&deployment));
+                self.note_definitions();
+            }
             (6, _) => {
                 let task = self.marathon.tasks.of(id).next().map(|task| task.id.clone());
-                self.marathon.kill_task(&task.unwrap_or_default());
+                self.kill(&task.unwrap_or_default());
             }
             _ => {
                 let app = random_app(&mut self.random, id, &self.marathon.policy().default_role);

@@ -1,33 +1,18 @@
 //! The simulated Mesos: a master, its agents and their tasks. It speaks the JSON of the real one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
 
+use mesoscloud_marathon_api::id::app_of;
 use mesoscloud_marathon_api::time::Timestamp;
 use serde_json::{Value, json};
 
-use super::ledger::{Ledger, volume_of};
+use super::allocator::{Allocation, Allocator};
+use super::ledger::Ledger;
+use super::process::Process;
 
 /// Two in each of two racks.
 pub(super) const AGENTS: usize = 4;
-
-struct Task {
-    state: &'static str,
-    /// Whether it fails its health checks.
-    is_sick: bool,
-    /// Whether its executor checks it, and the last result.
-    is_checked: bool,
-    healthy: Option<bool>,
-    /// Statuses that Marathon has not acknowledged. Only the first one is sent.
-    updates: VecDeque<Value>,
-    volumes: Vec<String>,
-}
-
-impl Task {
-    fn is_alive(&self) -> bool {
-        matches!(self.state, "TASK_STAGING" | "TASK_RUNNING")
-    }
-}
+const AGENT_CPUS: f64 = 1000.0;
 
 #[derive(Default)]
 struct Agent {
@@ -37,8 +22,16 @@ struct Agent {
     is_registered: bool,
     /// Whether the master has given it up.
     is_lost: bool,
-    declined_until: Timestamp,
-    tasks: BTreeMap<String, Task>,
+    /// The CPUs that other frameworks use.
+    foreign_cpus: f64,
+    tasks: BTreeMap<String, Process>,
+}
+
+impl Agent {
+    fn free_cpus(&self) -> f64 {
+        let alive = self.tasks.values().filter(|task| task.is_alive());
+        AGENT_CPUS - self.foreign_cpus - alive.map(|task| task.cpus).sum::<f64>()
+    }
 }
 
 pub(super) struct Mesos {
@@ -46,11 +39,10 @@ pub(super) struct Mesos {
     pub(super) events: VecDeque<Value>,
     framework: Option<String>,
     agents: Vec<Agent>,
-    /// Offers that are valid, and their agents.
-    offers: BTreeMap<String, usize>,
+    pub(super) allocator: Allocator,
     count: usize,
-    /// The role to which it makes offers.
-    role: String,
+    /// How many tasks each app has launched.
+    launches: BTreeMap<String, usize>,
     pub(super) ledger: Ledger,
 }
 
@@ -68,7 +60,7 @@ fn status(number: usize, task: &str, state: &str) -> Value {
 }
 
 impl Mesos {
-    pub(super) fn new(role: &str, seed: u64) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
         let agent = |number| Agent {
             number,
             is_registered: true,
@@ -78,9 +70,9 @@ impl Mesos {
             events: VecDeque::new(),
             framework: None,
             agents: (0..AGENTS).map(agent).collect(),
-            offers: BTreeMap::new(),
+            allocator: Allocator::default(),
             count: 0,
-            role: role.to_owned(),
+            launches: BTreeMap::new(),
             ledger: Ledger::new(seed),
         }
     }
@@ -90,9 +82,9 @@ impl Mesos {
         self.count.to_string()
     }
 
-    pub(super) fn subscribe(&mut self, framework: Option<&str>) {
+    pub(super) fn subscribe(&mut self, framework: Option<&str>, roles: Vec<String>) {
         self.events.clear();
-        self.offers.clear();
+        self.allocator = Allocator::new(roles);
         if self.framework.is_none() || self.framework.as_deref() != framework {
             assert!(self.alive().is_empty(), "the framework was forgotten");
             self.framework = Some(self.number());
@@ -133,16 +125,8 @@ impl Mesos {
         let task = self.agents[agent].tasks.get_mut(id).unwrap();
         (task.state, task.healthy) = (state, healthy);
         task.updates.push_back(update);
-        let (is_first, frees_volumes) = (
-            task.updates.len() == 1,
-            !task.is_alive() && !task.volumes.is_empty(),
-        );
-        if is_first {
+        if task.updates.len() == 1 {
             self.send_update(agent, id);
-        }
-        if frees_volumes {
-            // Only what was declined is held back.
-            self.agents[agent].declined_until = Timestamp::EPOCH;
         }
     }
 
@@ -155,24 +139,22 @@ impl Mesos {
     /// Handles a call. Returns the tasks that it was asked to launch.
     pub(super) fn handle(&mut self, call: &Value, now: Timestamp) -> Vec<String> {
         match call["type"].as_str().unwrap() {
-            "ACCEPT" => return self.accept(&call["accept"]),
+            "ACCEPT" => return self.accept(&call["accept"], now),
             "DECLINE" => {
-                let duration =
-                    Duration::from_secs(call["decline"]["filters"]["refuse_seconds"].as_u64().unwrap());
                 for offer in call["decline"]["offer_ids"].as_array().unwrap() {
-                    if let Some(agent) = self.offers.remove(id(offer)) {
-                        self.agents[agent].declined_until = now + duration;
-                    }
+                    self.allocator
+                        .decline(id(offer), &call["decline"]["filters"], now);
                 }
             }
-            "REVIVE" => self
-                .agents
-                .iter_mut()
-                .for_each(|agent| agent.declined_until = now),
+            "REVIVE" => {
+                self.allocator.revive(&call["revive"]);
+                self.offer(now);
+            }
+            "SUPPRESS" => self.allocator.suppress(&call["suppress"]),
             "KILL" => {
                 let (number, id) = (number_of(&call["kill"]), id(&call["kill"]["task_id"]));
                 let agent = number % AGENTS;
-                let known = self.agents[agent].tasks.get(id).map(Task::is_alive);
+                let known = self.agents[agent].tasks.get(id).map(Process::is_alive);
                 match known
                     .filter(|_| self.agents[agent].is_registered && self.agents[agent].number == number)
                 {
@@ -198,38 +180,33 @@ impl Mesos {
         Vec::new()
     }
 
-    fn accept(&mut self, accept: &Value) -> Vec<String> {
-        let agent = self.offers.remove(id(&accept["offer_ids"][0]));
-        let agent = agent.filter(|agent| self.agents[*agent].is_registered);
+    fn accept(&mut self, accept: &Value, now: Timestamp) -> Vec<String> {
+        let offer = self.allocator.offers.remove(id(&accept["offer_ids"][0]));
+        let offer = offer.filter(|offer| self.agents[offer.agent].is_registered);
         let mut launched = Vec::new();
         for operation in accept["operations"].as_array().unwrap() {
-            match (operation["launch"]["task_infos"].as_array(), agent) {
-                (Some(infos), _) => launched.extend(infos.iter().map(|info| self.launch(agent, info))),
-                (None, Some(agent)) => self.ledger.apply(agent, operation),
+            match (operation["launch"]["task_infos"].as_array(), &offer) {
+                (Some(infos), _) => {
+                    launched.extend(infos.iter().map(|info| self.launch(offer.as_ref(), info, now)))
+                }
+                (None, Some(offer)) => self.ledger.apply(offer.agent, operation),
                 (None, None) => {}
             }
         }
         launched
     }
 
-    fn launch(&mut self, agent: Option<usize>, info: &Value) -> String {
+    fn launch(&mut self, offer: Option<&Allocation>, info: &Value, now: Timestamp) -> String {
         let id = id(&info["task_id"]).to_owned();
-        let Some(agent) = agent else {
+        let Some(Allocation { agent, role, .. }) = offer else {
             self.send(status(number_of(info), &id, "TASK_LOST"));
             return id;
         };
-        let volumes = info["resources"].as_array().unwrap().iter().filter_map(volume_of);
-        let task = Task {
-            state: "TASK_STAGING",
-            is_sick: false,
-            is_checked: info["health_check"].is_object(),
-            healthy: None,
-            updates: VecDeque::new(),
-            volumes: volumes.map(str::to_owned).collect(),
-        };
+        let task = Process::launch(info, role, now);
+        *self.launches.entry(app_of(&id).unwrap()).or_default() += 1;
         self.ledger.written.extend(task.volumes.clone());
         // After a restore, the numbers of an instance's tasks can repeat.
-        let before = self.agents[agent].tasks.insert(id.clone(), task);
+        let before = self.agents[*agent].tasks.insert(id.clone(), task);
         assert!(
             before.is_none_or(|it| !it.is_alive() && !it.volumes.is_empty()),
             "{id} was launched twice"
@@ -240,7 +217,7 @@ impl Mesos {
     fn acknowledge(&mut self, about: &Value) {
         let (agent, id) = (number_of(about) % AGENTS, id(&about["task_id"]));
         let tasks = &mut self.agents[agent].tasks;
-        let is_next = |task: &&mut Task| {
+        let is_next = |task: &&mut Process| {
             task.updates
                 .front()
                 .is_some_and(|next| next["uuid"] == about["uuid"])
@@ -267,28 +244,39 @@ impl Mesos {
         self.send(status);
     }
 
-    /// Offers the agents that are neither offered already nor declined.
+    /// Makes one allocation.
     pub(super) fn offer(&mut self, now: Timestamp) {
-        let mut offers = Vec::new();
+        let mut shares = BTreeMap::<String, f64>::new();
+        for (_, task) in self.tasks().filter(|(_, task)| task.is_alive()) {
+            *shares.entry(task.role.clone()).or_default() += task.cpus;
+        }
+        let (used, mut offers) = (self.used_volumes(), Vec::new());
         for agent in 0..AGENTS {
-            let about = &self.agents[agent];
-            if !about.is_registered
-                || about.declined_until > now
-                || self.offers.values().any(|other| *other == agent)
-            {
+            if !self.agents[agent].is_registered {
                 continue;
             }
-            let (slave, id) = (format!("S{}", about.number), self.number());
-            let amount = |name: &str| json!({"name": name, "scalar": {"value": 100_000}});
-            let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31099}]}});
-            let mut resources = vec![amount("cpus"), amount("mem"), amount("disk"), ports];
-            resources.extend(self.ledger.free(agent, &self.used_volumes()));
-            offers.push(json!({
-                "id": {"value": id}, "agent_id": {"value": slave}, "hostname": format!("h{agent}"),
-                "resources": resources, "allocation_info": {"role": self.role},
-                "attributes": [{"name": "rack", "text": {"value": format!("r{}", agent / 2)}}],
-            }));
-            self.offers.insert(id, agent);
+            let (cpus, reserved) = (self.agents[agent].free_cpus(), self.ledger.free(agent, &used));
+            for allocation in self.allocator.allocate(agent, (cpus, &reserved), &shares, now) {
+                let (slave, id) = (format!("S{}", self.agents[agent].number), self.number());
+                let amount = |name: &str, value: f64| json!({"name": name, "scalar": {"value": value}});
+                let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31099}]}});
+                let unreserved = allocation.cpus.map(|cpus| {
+                    [
+                        amount("cpus", cpus),
+                        amount("mem", 1e5),
+                        amount("disk", 1e5),
+                        ports,
+                    ]
+                });
+                let resources: Vec<&Value> =
+                    unreserved.iter().flatten().chain(&allocation.reserved).collect();
+                offers.push(json!({
+                    "id": {"value": id}, "agent_id": {"value": slave}, "hostname": format!("h{agent}"),
+                    "resources": resources, "allocation_info": {"role": allocation.role},
+                    "attributes": [{"name": "rack", "text": {"value": format!("r{}", agent / 2)}}],
+                }));
+                self.allocator.offers.insert(id, allocation);
+            }
         }
         if !offers.is_empty() {
             self.events
@@ -296,21 +284,41 @@ impl Mesos {
         }
     }
 
-    /// Each agent starts one task. Executors report each failed check, and the first success after one.
+    /// Other frameworks take all CPUs that are free now, or give them back.
+    pub(super) fn fill_up(&mut self, is_full: bool) {
+        for agent in &mut self.agents {
+            agent.foreign_cpus = if is_full {
+                agent.foreign_cpus + agent.free_cpus()
+            } else {
+                0.0
+            };
+        }
+    }
+
+    pub(super) fn has_room_for(&self, cpus: f64) -> bool {
+        self.agents
+            .iter()
+            .any(|agent| agent.is_registered && agent.free_cpus() >= cpus)
+    }
+
+    /// Each agent starts one task. Executors report each failed check and the first success after one, and kill after too many failures.
     pub(super) fn run_executors(&mut self) {
         for agent in 0..AGENTS {
             let mut can_start = true;
             for id in self.ids_on(agent) {
-                let task = &self.agents[agent].tasks[&id];
-                let has_result = task.is_checked
-                    && task.updates.is_empty()
-                    && (task.is_sick || task.healthy != Some(true));
-                match task.state {
-                    "TASK_STAGING" if std::mem::take(&mut can_start) => {
+                let task = self.agents[agent].tasks.get_mut(&id).unwrap();
+                match (task.state, task.max_failures) {
+                    ("TASK_STAGING", _) if std::mem::take(&mut can_start) => {
                         self.change_task(agent, &id, "TASK_RUNNING", None);
                     }
-                    "TASK_RUNNING" if has_result => {
-                        self.change_task(agent, &id, "TASK_RUNNING", Some(!task.is_sick));
+                    ("TASK_RUNNING", Some(max_failures)) if task.updates.is_empty() => {
+                        let is_healthy = task.check(true);
+                        task.failures = if is_healthy { 0 } else { task.failures + 1 };
+                        if task.failures >= max_failures {
+                            self.change_task(agent, &id, "TASK_KILLED", Some(false));
+                        } else if !is_healthy || task.healthy != Some(true) {
+                            self.change_task(agent, &id, "TASK_RUNNING", Some(is_healthy));
+                        }
                     }
                     _ => {}
                 }
@@ -318,19 +326,63 @@ impl Mesos {
         }
     }
 
-    /// Whether a task passes a probe. A sick one is still ready.
-    pub(super) fn responds(&self, id: &str, is_about_readiness: bool) -> bool {
-        let mut found = self
-            .agents
+    fn tasks(&self) -> impl Iterator<Item = (&String, &Process)> {
+        self.agents.iter().flat_map(|agent| &agent.tasks)
+    }
+
+    fn task_mut(&mut self, id: &str) -> Option<&mut Process> {
+        self.agents.iter_mut().find_map(|agent| agent.tasks.get_mut(id))
+    }
+
+    /// The tasks that clients can reach, each with whether all that its agent has to say of it has been acknowledged.
+    pub(super) fn reachable(&self) -> impl Iterator<Item = (&String, &Process, bool)> {
+        let agents = self.agents.iter().filter(|agent| !agent.is_lost);
+        agents.flat_map(|agent| {
+            let tasks = agent.tasks.iter();
+            tasks.map(|(id, task)| (id, task, agent.is_registered && task.updates.is_empty()))
+        })
+    }
+
+    /// Whether the master waits for no agent.
+    pub(super) fn knows_all_agents(&self) -> bool {
+        self.agents
             .iter()
-            .filter(|agent| !agent.is_lost)
-            .filter_map(|agent| agent.tasks.get(id));
-        found.any(|task| task.state == "TASK_RUNNING" && (is_about_readiness || !task.is_sick))
+            .all(|agent| agent.is_registered || agent.is_lost)
+    }
+
+    pub(super) fn serves(&self, id: &str, now: Timestamp) -> bool {
+        let mut agents = self.agents.iter().filter(|agent| !agent.is_lost);
+        agents.any(|agent| agent.tasks.get(id).is_some_and(|task| task.serves(now)))
+    }
+
+    /// Whether a task passes a health check that Marathon makes.
+    pub(super) fn check(&mut self, id: &str, is_reachable: bool) -> bool {
+        self.agents.iter_mut().any(|agent| {
+            let task = agent.tasks.get_mut(id);
+            task.is_some_and(|task| task.check(is_reachable && !agent.is_lost))
+        })
+    }
+
+    pub(super) fn is_alive(&self, id: &str) -> bool {
+        self.agents
+            .iter()
+            .any(|agent| agent.tasks.get(id).is_some_and(Process::is_alive))
+    }
+
+    pub(super) fn alive_of(&self, app: &str) -> BTreeSet<String> {
+        let prefix = format!("{}.", app[1..].replace('/', "_"));
+        let tasks = self
+            .tasks()
+            .filter(|(id, task)| id.starts_with(&prefix) && task.is_alive());
+        tasks.map(|(id, _)| id.clone()).collect()
+    }
+
+    pub(super) fn launches_of(&self, app: &str) -> usize {
+        self.launches.get(app).copied().unwrap_or_default()
     }
 
     pub(super) fn alive(&self) -> BTreeSet<String> {
-        let tasks = self.agents.iter().flat_map(|agent| &agent.tasks);
-        tasks
+        self.tasks()
             .filter(|(_, task)| task.is_alive())
             .map(|(id, _)| id.clone())
             .collect()
@@ -345,14 +397,18 @@ impl Mesos {
     }
 
     pub(super) fn set_sick(&mut self, id: &str, is_sick: bool) {
-        for task in self.agents.iter_mut().filter_map(|agent| agent.tasks.get_mut(id)) {
-            task.is_sick = is_sick;
+        if let Some(task) = self.task_mut(id) {
+            task.set_sick(is_sick);
         }
+    }
+
+    pub(super) fn glitch(&mut self, id: &str) {
+        self.task_mut(id).unwrap().glitch();
     }
 
     /// A task ends by itself.
     pub(super) fn fail(&mut self, id: &str) {
-        let is_there = |agent: &Agent| agent.tasks.get(id).is_some_and(Task::is_alive);
+        let is_there = |agent: &Agent| agent.tasks.get(id).is_some_and(Process::is_alive);
         let agent = self.agents.iter().position(is_there).unwrap();
         self.change_task(agent, id, "TASK_FAILED", None);
     }
@@ -360,7 +416,7 @@ impl Mesos {
     /// The master gives up an agent, whose tasks run on.
     pub(super) fn lose_agent(&mut self, agent: usize) {
         (self.agents[agent].is_registered, self.agents[agent].is_lost) = (false, true);
-        self.agents[agent].declined_until = Timestamp::EPOCH;
+        self.allocator.remove_agent(agent);
         for id in self.ids_on(agent) {
             self.reconcile(self.agents[agent].number, &id);
         }
@@ -369,7 +425,6 @@ impl Mesos {
     /// An agent comes back with a new id, and with its reservations. The master never hears of its earlier tasks again.
     pub(super) fn replace_agent(&mut self, agent: usize) {
         self.lose_agent(agent);
-        self.offers.retain(|_, other| *other != agent);
         self.agents[agent].tasks.clear();
         self.agents[agent].number += AGENTS;
     }
@@ -377,7 +432,7 @@ impl Mesos {
     /// The next master waits for the agents to register again.
     pub(super) fn replace_master(&mut self) {
         for agent in &mut self.agents {
-            (agent.is_registered, agent.declined_until) = (false, Timestamp::EPOCH);
+            agent.is_registered = false;
         }
     }
 

@@ -1,13 +1,19 @@
 //! Simulated clusters. The state decides about random apps while Marathons, masters, agents, tasks and the network fail, in a seeded
-//! order. [`promises`] has what must hold meanwhile; and whenever the failures stop, every deployment must end.
+//! order. [`promises`] has what must hold meanwhile, judged by what the [`witness`] sees the tasks do. Whenever the failures stop, there must
+//! be [`progress`], and every deployment must end.
 //!
 //! `SIMULATION_SEEDS=17..18` repeats one run, and a larger range makes more.
 
+mod allocator;
 mod apps;
+mod busy;
 mod ledger;
 mod mesos;
+mod process;
+mod progress;
 mod promises;
 mod volumes;
+mod witness;
 mod world;
 
 use std::panic::catch_unwind;
@@ -47,6 +53,7 @@ fn everything_fails(world: &mut World) {
             8..10 => world.fail_over(),
             10..14 => world.harm_tasks(),
             14 => world.partition(),
+            15..17 => world.release(&APPS),
             _ => world.go_on(),
         }
     }

@@ -1,19 +1,14 @@
-//! What users rely on. It is stated in their terms, without the functions by which Marathon decides.
+//! What users rely on. It is stated in their terms, and judged by what the tasks really do, not by what Marathon believes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::constraint::Operator;
 
-use super::apps::APPS;
 use super::world::World;
 use crate::engine::State;
 use crate::engine::tasks::task::Task;
-
-/// Whether a load balancer would send requests to a task that is not being killed.
-fn is_healthy(task: &Task) -> bool {
-    task.is_running() && (task.checks.is_empty() || task.healthy() == Some(true))
-}
+use crate::mesos::Call;
 
 fn is_current(app: &App, task: &Task) -> bool {
     task.version >= app.version_info.last_config_change_at
@@ -33,46 +28,68 @@ fn limits(app: &App) -> (usize, usize) {
 }
 
 impl World {
-    /// Lets Marathon decide which tasks it kills. It never takes an app's healthy tasks below their minimum, and never kills a healthy
-    /// one where it could kill an unhealthy one.
+    /// Lets Marathon decide, and checks each kill of a task that serves.
     pub(super) fn watch_kills(&mut self, decide: impl FnOnce(&mut State)) {
-        let spared = self
-            .marathon
-            .tasks
-            .values()
-            .filter(|task| task.killed_at.is_none());
-        let spared: BTreeSet<String> = spared.map(|task| task.id.clone()).collect();
+        let earlier_calls = self.marathon.effects.calls.len();
         decide(&mut self.marathon);
-        for app in self.marathon.apps.values() {
-            let tasks = self.marathon.active_tasks_of(&app.id).into_iter();
-            let (killed, kept): (Vec<&Task>, Vec<&Task>) = tasks.partition(|task| task.killed_at.is_some());
-            for victim in killed
-                .iter()
-                .filter(|task| spared.contains(&task.id) && is_healthy(task))
-            {
-                let (id, healthy) = (&victim.id, kept.iter().filter(|task| is_healthy(task)).count());
-                assert!(
-                    healthy >= limits(app).0,
-                    "{id} was killed, and only {healthy} healthy tasks are left"
-                );
-                let mut alike = kept
-                    .iter()
-                    .filter(|task| is_current(app, task) == is_current(app, victim));
-                assert!(
-                    alike.all(|task| is_healthy(task)),
-                    "{id} was killed, and an unhealthy task was kept"
-                );
+        let victims = self.marathon.effects.calls[earlier_calls..]
+            .iter()
+            .filter_map(|call| match call {
+                Call::Kill { kill } => Some(kill.task_id.value.as_str()),
+                _ => None,
+            });
+        let victims: Vec<&str> = victims.collect();
+        for id in &victims {
+            let is_first = self.condemned.insert((*id).to_owned());
+            // Behind a firewall, a task that serves cannot be told from one that hangs.
+            if is_first && !self.is_firewalled && self.witness.surely_serves(id) {
+                self.assert_dispensable(id);
             }
         }
     }
 
+    /// A task that serves is killed only if it is outdated or one too many, if enough others serve, and if no useless one could go instead.
+    fn assert_dispensable(&self, id: &str) {
+        let victim = self.marathon.tasks.get(id);
+        let Some((victim, app)) = victim.and_then(|it| Some((it, self.marathon.apps.get(&it.app)?))) else {
+            return;
+        };
+        let instances = usize::try_from(app.instances).unwrap();
+        // Their data decide which instances stay, as `super::volumes` checks.
+        if app.is_resident() && self.marathon.task_views(&app.id).count() > instances {
+            return;
+        }
+        let mut kept = self.marathon.active_tasks_of(&app.id);
+        kept.retain(|task| task.killed_at.is_none());
+        assert!(
+            !is_current(app, victim) || kept.len() >= instances,
+            "{id} was killed, although it served and was needed"
+        );
+        let serving = kept
+            .iter()
+            .filter(|task| self.witness.may_serve(&task.id))
+            .count();
+        let mut alike = kept
+            .iter()
+            .filter(|task| is_current(app, task) == is_current(app, victim));
+        assert!(
+            alike.all(|task| self.witness.may_serve(&task.id)),
+            "{id} was killed, although it served, and a useless task was kept"
+        );
+        assert!(
+            serving >= limits(app).0,
+            "{id} was killed, although it served, and only {serving} of {instances} tasks serve"
+        );
+    }
+
     /// Lets Marathon use offers. It never launches more tasks than an app allows. Others may come back.
     pub(super) fn watch_launches(&mut self, launch: impl FnOnce(&mut State)) {
-        let count = |state: &State| APPS.map(|app| state.active_tasks_of(app).len());
-        let before = count(&self.marathon);
+        let count = |state: &State, app: &str| state.active_tasks_of(app).len();
+        let apps = self.marathon.apps.keys();
+        let before: Vec<(String, usize)> = apps.map(|id| (id.clone(), count(&self.marathon, id))).collect();
         self.watch_kills(launch);
-        for ((id, before), now) in APPS.iter().zip(before).zip(count(&self.marathon)) {
-            let most = self.marathon.apps.get(*id).map_or(0, |app| limits(app).1);
+        for (id, before) in before {
+            let (now, most) = (count(&self.marathon, &id), limits(&self.marathon.apps[&id]).1);
             assert!(now <= before.max(most), "{id} has {now} tasks, and allows {most}");
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use mesoscloud_marathon_api::definition::KillSelection;
 use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use serde_json::json;
@@ -21,6 +22,7 @@ fn data_last_until_their_app_is_deleted_or_their_task_wiped() {
         world.delete_apps();
         assert!(world.mesos.ledger.is_empty(), "reservations were left behind");
         instances_return_to_their_data(&mut world);
+        scaling_back_keeps_the_first_volumes(&mut world);
         a_backup_is_restored(&mut world);
         the_state_is_lost(&mut world);
     });
@@ -46,7 +48,7 @@ fn instances_return_to_their_data(world: &mut World) {
             .choose(&mut world.random)
             .map(|it| it.id.clone());
         match task.filter(|_| world.random.random_bool(0.5)) {
-            Some(task) => world.marathon.kill_task(&task),
+            Some(task) => world.kill(&task),
             None => world.change(true, |draft| draft.restart_app(id)),
         }
     });
@@ -56,6 +58,29 @@ fn instances_return_to_their_data(world: &mut World) {
         world.rest();
     }
     assert_eq!(world.mesos.used_volumes(), used, "after a suspension");
+    world.delete_apps();
+}
+
+/// Apps grow, with or without a restart, and shrink again at any moment.
+fn scaling_back_keeps_the_first_volumes(world: &mut World) {
+    for id in RESIDENT_APPS {
+        let mut app = random_app(&mut world.random, id, ROLE);
+        (app.instances, app.kill_selection) = (1, KillSelection::YoungestFirst);
+        world.change(true, |draft| draft.put_app(app).is_ok());
+    }
+    world.rest();
+    let used = world.mesos.used_volumes();
+    for id in RESIDENT_APPS {
+        let restarts = world.random.random_bool(0.7);
+        world.change(true, |draft| {
+            draft.scale_app(id, |_| 2) && (!restarts || draft.restart_app(id))
+        });
+    }
+    world.suffer(100, |_| {});
+    world.suffer(200, |world| world.scale(1));
+    world.scale(1);
+    world.rest();
+    assert_eq!(world.mesos.used_volumes(), used, "after scaling back");
     world.delete_apps();
 }
 

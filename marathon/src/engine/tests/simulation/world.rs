@@ -11,6 +11,8 @@ use serde_json::{Value, json};
 
 use super::ledger::{instance_of, operands};
 use super::mesos::{AGENTS, Mesos};
+use super::progress::Progress;
+use super::witness::Witness;
 use crate::engine::State;
 use crate::engine::tasks::probe::{Outcome, Probe, Purpose};
 use crate::engine::tasks::reservation::InstanceKey;
@@ -23,6 +25,10 @@ pub(super) struct World {
     pub(super) random: StdRng,
     pub(super) marathon: State,
     pub(super) mesos: Mesos,
+    pub(super) witness: Witness,
+    pub(super) progress: Progress,
+    /// The tasks whose kill has been judged, or was asked for by a user. It may be repeated.
+    pub(super) condemned: BTreeSet<String>,
     /// What Marathon has stored in ZooKeeper.
     pub(super) store: BTreeMap<String, Vec<u8>>,
     /// Calls that the master has not received yet.
@@ -32,6 +38,8 @@ pub(super) struct World {
     reconciles_at: Timestamp,
     /// Whether Marathon reaches nothing but ZooKeeper. It does not notice: messages only wait.
     is_cut_off: bool,
+    /// Whether Marathon reaches the master, but no task.
+    pub(super) is_firewalled: bool,
     /// How likely a leader ends while it stores something or calls Mesos.
     pub(super) risk: f64,
 }
@@ -50,12 +58,16 @@ impl World {
         let mut world = Self {
             random: StdRng::seed_from_u64(seed),
             marathon: new_state(Timestamp::EPOCH, seed, role),
-            mesos: Mesos::new(role, seed),
+            mesos: Mesos::new(seed),
+            witness: Witness::default(),
+            progress: Progress::default(),
+            condemned: BTreeSet::new(),
             store: BTreeMap::new(),
             calls: VecDeque::new(),
             probes: Vec::new(),
             reconciles_at: Timestamp::EPOCH,
             is_cut_off: false,
+            is_firewalled: false,
             risk: 0.0,
         };
         world.subscribe();
@@ -66,7 +78,11 @@ impl World {
         self.marathon.lose_master();
         self.reconciles_at = self.marathon.now + RECONCILE_DELAY;
         self.calls.clear();
-        self.mesos.subscribe(self.marathon.framework.as_deref());
+        self.witness.note_subscription();
+        self.progress.interrupt();
+        let roles = self.marathon.roles();
+        self.marathon.accepted_roles = roles.iter().cloned().collect();
+        self.mesos.subscribe(self.marathon.framework.as_deref(), roles);
     }
 
     /// The state that a new leader would read from these records.
@@ -89,7 +105,10 @@ impl World {
     /// Stores what Marathon has decided, and then sends its calls.
     pub(super) fn carry_out(&mut self) {
         self.watch_kills(State::settle);
-        let effects = self.marathon.take_effects();
+        let mut effects = self.marathon.take_effects();
+        if !self.marathon.is_subscribed() {
+            effects.calls.clear();
+        }
         if self.random.random_bool(self.risk) {
             return self.replace_marathon();
         }
@@ -104,12 +123,23 @@ impl World {
 
     fn deliver_event(&mut self) {
         if let Some(event) = self.mesos.events.pop_front() {
-            let is_offer = event["type"] == "OFFERS";
+            let status = &event["update"]["status"];
+            let task = status["task_id"]["value"].as_str();
+            let is_back = task
+                .and_then(|id| self.marathon.tasks.get(id))
+                .is_some_and(|task| task.is_inactive);
+            let is_status = task.is_some();
+            if is_status {
+                self.witness.note_status(status);
+            }
             let handle = |state: &mut State| state.handle_event(serde_json::from_value(event).unwrap());
-            if is_offer {
-                self.watch_launches(handle);
-            } else {
+            if is_back {
+                // Constraints may not allow it beside its replacement, and then one of the two goes.
                 handle(&mut self.marathon);
+            } else if is_status {
+                self.watch_kills(handle);
+            } else {
+                self.watch_launches(handle);
             }
         }
     }
@@ -118,6 +148,11 @@ impl World {
         let Some(call) = self.calls.pop_front() else {
             return;
         };
+        // As in the driver.
+        let is_lacking = |role: &String| !self.mesos.allocator.roles.contains(role);
+        if call["type"] == "REVIVE" && self.marathon.roles().iter().any(is_lacking) {
+            return self.subscribe();
+        }
         let launched = self.mesos.handle(&call, self.marathon.now);
         let operations = call["accept"]["operations"].as_array().into_iter().flatten();
         let reserved: Vec<_> = operations
@@ -148,7 +183,10 @@ impl World {
 
     fn wait(&mut self, time: Duration) {
         self.finish_probes();
+        let is_calm = !self.is_cut_off && self.mesos.events.is_empty() && self.calls.is_empty();
+        let is_calm = is_calm && self.marathon.effects.changed.is_empty();
         self.marathon.now = self.marathon.now + time;
+        self.observe(if is_calm { time } else { Duration::ZERO });
         if self.marathon.now >= self.reconciles_at {
             self.marathon.reconcile();
             self.reconciles_at = self.marathon.now + RECONCILE_INTERVAL;
@@ -159,28 +197,37 @@ impl World {
 
     fn finish_probes(&mut self) {
         for probe in std::mem::take(&mut self.probes) {
-            let responds = !self.is_cut_off
-                && self
-                    .mesos
-                    .responds(&probe.task, probe.purpose == Purpose::Readiness);
+            let is_reachable = !self.is_cut_off && !self.is_firewalled;
+            let responds = match probe.purpose {
+                Purpose::Readiness => is_reachable && self.mesos.serves(&probe.task, self.marathon.now),
+                Purpose::Health(_) => self.mesos.check(&probe.task, is_reachable),
+            };
             let response = Outcome::Response {
                 status: 200,
                 content_type: String::new(),
                 body: String::new(),
             };
-            self.marathon.record_probe(
-                &probe,
-                if responds {
-                    response
-                } else {
-                    Outcome::Failed("refused".to_owned())
-                },
-            );
+            let outcome = if responds {
+                response
+            } else {
+                Outcome::Failed("refused".to_owned())
+            };
+            self.watch_kills(|state| state.record_probe(&probe, outcome));
         }
+    }
+
+    fn observe(&mut self, calm: Duration) {
+        self.witness.observe(&self.mesos, self.marathon.now, calm);
+    }
+
+    fn run_executors(&mut self) {
+        self.mesos.run_executors();
+        self.observe(Duration::ZERO);
     }
 
     /// Something of what happens all the time.
     pub(super) fn go_on(&mut self) {
+        self.progress.interrupt();
         match self.random.random_range(0..14) {
             0..4 => self.deliver_event(),
             4..7 => self.deliver_call(),
@@ -190,7 +237,7 @@ impl World {
                 self.wait(Duration::from_millis(time));
             }
             10 => self.mesos.offer(self.marathon.now),
-            11 => self.mesos.run_executors(),
+            11 => self.run_executors(),
             12 => self.finish_probes(),
             _ => self.mesos.register(self.random.random_range(0..AGENTS)),
         }
@@ -226,10 +273,16 @@ impl World {
     }
 
     /// A second in which every message arrives.
-    fn work_for_a_second(&mut self) {
+    pub(super) fn work_for_a_second(&mut self) {
         self.mesos.offer(self.marathon.now);
-        self.mesos.run_executors();
+        self.run_executors();
+        self.finish_probes();
+        self.deliver_all();
         self.wait(Duration::from_secs(1));
+        self.deliver_all();
+    }
+
+    fn deliver_all(&mut self) {
         self.carry_out();
         while !self.mesos.events.is_empty() || !self.calls.is_empty() {
             self.deliver_event();
@@ -238,10 +291,10 @@ impl World {
         }
     }
 
-    /// A task ends by itself or falls ill, an agent is lost, or the master removes the framework.
+    /// A task ends by itself or falls ill, a check fails once, an agent is lost, or the master removes the framework.
     pub(super) fn harm_tasks(&mut self) {
         let task = self.mesos.alive().into_iter().choose(&mut self.random);
-        match (self.random.random_range(0..12), task) {
+        match (self.random.random_range(0..16), task) {
             (0 | 1, _) => self.mesos.lose_agent(self.random.random_range(0..AGENTS)),
             (2, _) => {
                 self.mesos.remove_framework();
@@ -249,15 +302,19 @@ impl World {
                 self.subscribe();
             }
             (3..6, Some(task)) => self.mesos.fail(&task),
+            (6..10, Some(task)) => self.mesos.glitch(&task),
             (_, Some(task)) => self.mesos.set_sick(&task, true),
             (_, None) => {}
         }
+        self.observe(Duration::ZERO);
     }
 
-    /// Lets everything come to rest, which must not take as long as until the next regular reconciliation. Sick tasks of an app's
-    /// present version recover, since its deployment rightly waits for them; earlier ones do not.
+    /// Lets everything come to rest, which must not take as long as until the next regular reconciliation. Users correct their
+    /// mistakes. Sick tasks of an app's present configuration recover, since its deployment can wait for them; earlier ones do not.
     pub(super) fn rest(&mut self) {
         (self.risk, self.mesos.ledger.loss) = (0.0, 0.0);
+        self.mesos.fill_up(false);
+        self.correct_mistakes();
         let mut calm_seconds = 0;
         for _ in 0..RECONCILE_INTERVAL.as_secs() - 100 {
             (0..AGENTS).for_each(|agent| self.mesos.register(agent));
@@ -266,12 +323,13 @@ impl World {
                     .marathon
                     .tasks
                     .of(&app.id)
-                    .filter(|task| task.version == app.version)
+                    .filter(|task| task.version >= app.version_info.last_config_change_at)
                 {
                     self.mesos.set_sick(&task.id, false);
                 }
             }
             self.work_for_a_second();
+            self.watch_progress();
             calm_seconds = if self.is_at_rest() { calm_seconds + 1 } else { 0 };
             // Long enough for a sick task to be killed.
             if calm_seconds == 20 {
