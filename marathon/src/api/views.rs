@@ -5,6 +5,7 @@ use mesoscloud_marathon_api::time::Timestamp;
 use serde::{Serialize, Serializer};
 
 use crate::engine::State;
+use crate::engine::tasks::kill::TaskKill;
 use crate::engine::tasks::readiness::ReadinessResult;
 use crate::engine::tasks::task::{Task, TaskFailure, TaskView};
 
@@ -18,6 +19,8 @@ pub struct Embed {
     deployments: bool,
     tasks: bool,
     last_task_failure: bool,
+    /// The original does not have it, and clients such as PyPI's `marathon` reject unknown fields, so it is only shown on request.
+    last_task_kill: bool,
     task_stats: bool,
     readiness: bool,
 }
@@ -33,6 +36,7 @@ impl Embed {
                 "deployments" => embed.deployments = true,
                 "tasks" => embed.tasks = true,
                 "lastTaskFailure" => embed.last_task_failure = true,
+                "lastTaskKill" => embed.last_task_kill = true,
                 "failures" => (embed.tasks, embed.last_task_failure) = (true, true),
                 "taskStats" => embed.task_stats = true,
                 "readiness" => embed.readiness = true,
@@ -73,6 +77,7 @@ impl Serialize for AppView<'_> {
             readiness_check_results: embed.readiness.then(|| state.readiness_results(&app.id)),
             tasks: embed.tasks.then(|| state.task_views(&app.id).collect()),
             last_task_failure: state.failures.get(&app.id).filter(|_| embed.last_task_failure),
+            last_task_kill: state.last_kill(&app.id).filter(|_| embed.last_task_kill),
             tasks_stats: embed.task_stats.then(|| StatsByVersion::of(state, app)),
         };
         fields.serialize(serializer)
@@ -94,6 +99,8 @@ struct AppFields<'a> {
     tasks: Option<Vec<TaskView<'a>>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     last_task_failure: Option<&'a TaskFailure>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_task_kill: Option<&'a TaskKill>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tasks_stats: Option<StatsByVersion>,
 }

@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::apps::deployment::DeploymentEvent;
+use super::tasks::kill::KillReason;
 use crate::mesos::Call;
 
 /// What an event says, besides its kind and its time.
@@ -46,6 +47,8 @@ pub struct Effects {
     /// How many offers these calls accept and decline.
     pub accepted_offers: usize,
     pub declined_offers: usize,
+    /// The reason of each task that has been killed, for the metrics.
+    pub kills: Vec<KillReason>,
     /// Events for clients of the API, by their kinds.
     pub events: Vec<(&'static str, Fields)>,
 }

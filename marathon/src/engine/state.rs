@@ -15,7 +15,10 @@ use super::apps::service_ports::ServicePorts;
 use super::apps::tree::{self, Group};
 use super::effects::{Effects, Key};
 use super::scheduling::backoff::Backoff;
+use super::scheduling::guarantees::Kills;
+use super::scheduling::plan::is_outdated;
 use super::scheduling::queue::Queue;
+use super::scheduling::roles::RoleOffers;
 use super::scheduling::secrets::Secrets;
 use super::tasks::collection::Tasks;
 use super::tasks::reservation::{InstanceKey, Reservations};
@@ -27,7 +30,7 @@ use super::tasks::unknown::UnknownTasks;
 pub struct Rules {
     /// A task that does not run after this time is killed.
     pub launch_timeout: Duration,
-    /// Offers of all agents are asked for at most once in this time.
+    /// For each role, offers of all agents are asked for at most once in this time.
     pub revive_interval: Duration,
     /// Whether a kill is published as a status `TASK_KILLING`.
     pub announces_killing: bool,
@@ -67,16 +70,19 @@ pub struct State {
     pub deployments: Deployments,
     /// Apps whose deployment was given up. Their outdated tasks are not replaced.
     pub(super) halted: BTreeSet<String>,
+    /// For apps whose deployment was given up, until another one has replaced their tasks: the definition that they ran before. `None` if
+    /// they have not run yet.
+    pub(super) fallbacks: BTreeMap<String, Option<Shared<App>>>,
     pub backoff: Backoff,
     /// The last failure of each app.
     pub failures: BTreeMap<String, TaskFailure>,
     /// When the present master has registered the framework.
     pub(super) registered_at: Option<Timestamp>,
-    pub(super) revived_at: Option<Timestamp>,
+    /// The region of the present master, if it has one.
+    pub(super) home_region: Option<String>,
+    pub(super) role_offers: BTreeMap<String, RoleOffers>,
     /// Apps that may fit offers which were declined.
     pub(super) wants_offers: BTreeSet<String>,
-    /// Whether offers are needed although no app waits: to give back reservations, or for further roles.
-    pub(super) wants_all_offers: bool,
     /// When the present master was first asked for all tasks.
     pub(super) reconciled_at: Option<Timestamp>,
     /// The agents that have made offers since the last time that one of their tasks was lost.
@@ -92,8 +98,7 @@ pub struct State {
     pub queue: Queue,
     /// The ids that the next tasks of each app will have, the next one last. A new leader does not know them, and begins new instances.
     pub(super) scheduled: BTreeMap<String, Vec<String>>,
-    /// Since when tasks of an app have been killed as unhealthy, and how many.
-    pub(super) unhealthy_kills: BTreeMap<String, (Timestamp, usize)>,
+    pub(super) kills: BTreeMap<String, Kills>,
     /// The records that cannot be read, and why.
     pub(super) unreadable: BTreeMap<Key, String>,
     pub(super) effects: Effects,
@@ -121,12 +126,13 @@ impl State {
             accepted_roles: BTreeSet::new(),
             deployments: Deployments::default(),
             halted: BTreeSet::new(),
+            fallbacks: BTreeMap::new(),
             backoff: Backoff::default(),
             failures: BTreeMap::new(),
             registered_at: None,
-            revived_at: None,
+            home_region: None,
+            role_offers: BTreeMap::new(),
             wants_offers: BTreeSet::new(),
-            wants_all_offers: false,
             reconciled_at: None,
             agents: BTreeSet::new(),
             new_agents_since: None,
@@ -135,7 +141,7 @@ impl State {
             short: BTreeMap::new(),
             queue: Queue::default(),
             scheduled: BTreeMap::new(),
-            unhealthy_kills: BTreeMap::new(),
+            kills: BTreeMap::new(),
             unreadable: BTreeMap::new(),
             effects: Effects::default(),
             random: rand::make_rng(),
@@ -163,7 +169,7 @@ impl State {
     }
 
     /// How many tasks of an app are still to be launched.
-    pub fn missing_tasks(&self, app: &str) -> usize {
+    pub(super) fn tasks_to_launch(&self, app: &str) -> usize {
         self.short.get(app).copied().unwrap_or_default()
     }
 
@@ -174,10 +180,26 @@ impl State {
             .filter(|deployment| deployment.holds(app))
     }
 
-    /// The definition by which an app's tasks are launched now.
+    /// The definition by which an app's tasks are launched now. While it waits for its turn, that is the one that it has run so far.
     pub(super) fn present(&self, app: &str) -> Option<&Shared<App>> {
-        let held_by = self.held_by(app);
-        held_by.map_or(&self.apps, |it| &it.original.apps).get(app)
+        match (self.held_by(app), self.fallbacks.get(app)) {
+            (None, _) => self.apps.get(app),
+            (Some(deployment), None) => deployment.original.apps.get(app),
+            (Some(_), Some(fallback)) => fallback.as_ref(),
+        }
+    }
+
+    /// The definition that a task was launched with, if it is still known.
+    pub(super) fn definition_of(&self, task: &Task) -> Option<&Shared<App>> {
+        let current = self.apps.get(&task.app).filter(|app| !is_outdated(app, task));
+        let original = self
+            .deployments
+            .of(&task.app)
+            .and_then(|it| it.original.apps.get(&task.app));
+        let mut earlier = original
+            .into_iter()
+            .chain(self.fallbacks.get(&task.app).into_iter().flatten());
+        current.or_else(|| earlier.find(|app| !is_outdated(app, task) && task.version <= app.version))
     }
 
     /// How many calls and events wait until the state is stored.

@@ -74,7 +74,7 @@ mod tests {
         queue.extend(kills(BACKLOG));
         assert!(!queue.is_behind(start));
         queue.extend(kills(CAPACITY / 2));
-        queue.extend(vec![Call::Revive]);
+        queue.extend(vec![Call::revive(None)]);
         assert_eq!(receiver.len(), CAPACITY / 2 + 1);
         assert!(queue.is_behind(start));
         while receiver.try_recv().is_ok() {}

@@ -20,7 +20,7 @@ use super::leadership::Leader;
 use super::masters::{Master, Masters};
 use super::roles::Roles;
 use crate::engine::State;
-use crate::mesos::{Agents, Call, Decoder, Event, FrameworkInfo, FrameworkRoles, Frameworks, Id, Request};
+use crate::mesos::{Agents, Call, Decoder, Event, FrameworkInfo, FrameworkScope, Frameworks, Id, Request};
 use crate::settings::Settings;
 
 /// After a failure, Marathon waits for a random part of this before it subscribes again. The time doubles with each attempt, up to the
@@ -57,6 +57,7 @@ pub async fn run(leader: Arc<Leader>, masters: Masters, calls: mpsc::Receiver<Ca
         calls,
         http,
         roles: Roles::default(),
+        has_regions: false,
         previous: None,
     };
     let mut changed = detected.changed().await;
@@ -73,8 +74,8 @@ pub async fn run(leader: Arc<Leader>, masters: Masters, calls: mpsc::Receiver<Ca
 enum Failure {
     /// The master does not lead, and names the one that does.
     Redirect(String),
-    /// The framework needs other roles.
-    Roles,
+    /// The framework needs other roles or capabilities.
+    Scope,
     Other(String),
 }
 
@@ -89,6 +90,8 @@ struct Driver {
     calls: mpsc::Receiver<Call>,
     http: HttpClient,
     roles: Roles,
+    /// Whether the master has named its region. Older ones do not know the capability for regions, and would reject the subscription.
+    has_regions: bool,
     /// The events of a subscription that is being replaced. Until then it stays open, so that the failover timeout does not begin.
     previous: Option<Incoming>,
 }
@@ -101,7 +104,7 @@ impl Driver {
             tracing::warn!("there is no leading Mesos master");
             return std::future::pending().await;
         };
-        (self.roles, self.previous) = (Roles::default(), None);
+        (self.roles, self.has_regions, self.previous) = (Roles::default(), false, None);
         let (mut backoff, mut redirect) = (BACKOFF, None);
         loop {
             let begun = Instant::now();
@@ -116,7 +119,7 @@ impl Driver {
             let Err(failure) = self.subscribe(&address).await;
             self.leader.handle(State::lose_master).await;
             let reason = match failure {
-                Failure::Roles => {
+                Failure::Scope => {
                     redirect = is_redirected.then_some(address);
                     continue;
                 }
@@ -145,7 +148,8 @@ impl Driver {
             self.check_first_registration(address).await?;
         }
         let roles = self.roles.attempt(self.leader.state.lock().await.roles());
-        let info = framework_info(&self.leader.settings, framework, roles.clone());
+        let scope = FrameworkScope::of(roles.clone(), self.has_regions);
+        let info = framework_info(&self.leader.settings, framework, scope);
         let response = self.send(address, None, &Call::subscribe(info)).await?;
         if response.status() != StatusCode::OK {
             return Err(describe(response).await.into());
@@ -163,9 +167,9 @@ impl Driver {
                 biased;
                 Some(call) = self.calls.recv() => {
                     // An app that needs a new role also asks for offers.
-                    if matches!(call, Call::Revive) && self.roles.lacks_any(&self.leader.state.lock().await.roles()) {
+                    if matches!(call, Call::Revive { .. }) && self.roles.lacks_any(&self.leader.state.lock().await.roles()) {
                         self.previous = Some(body);
-                        return Err(Failure::Roles);
+                        return Err(Failure::Scope);
                     }
                     self.call(address, stream.as_ref(), &call).await?;
                 }
@@ -174,8 +178,12 @@ impl Driver {
                     let frame = frame.map_err(|_| "no heartbeat")?.ok_or("the connection was closed")?;
                     let bytes = frame.map_err(|error| error.to_string())?.into_data().unwrap_or_default();
                     let bytes = collect(&mut body, bytes.into(), handling_time).await;
-                    let begun = Instant::now();
+                    let (begun, had_regions) = (Instant::now(), self.has_regions);
                     self.handle(address, &roles, decoder.decode(&bytes)?).await?;
+                    if self.has_regions != had_regions {
+                        self.previous = Some(body);
+                        return Err(Failure::Scope);
+                    }
                     handling_time = begun.elapsed();
                     deadline = Instant::now() + SILENCE_TIMEOUT;
                 }
@@ -185,19 +193,20 @@ impl Driver {
 
     /// Passes events to the state. Fails if the master ends the subscription with one.
     async fn handle(&mut self, address: &str, roles: &[String], events: Vec<Event>) -> Result<(), Failure> {
-        let (mut result, mut refused) = (Ok(()), None);
+        let (mut result, mut is_subscribed) = (Ok(()), false);
         for event in &events {
             match event {
                 Event::Subscribed { subscribed } => {
                     self.roles.accept(roles.to_vec());
-                    (refused, self.previous) = (Some(self.roles.refused.clone()), None);
+                    self.has_regions |= subscribed.region().is_some();
+                    (is_subscribed, self.previous) = (true, None);
                     self.leader.master.send_replace(Some(address.to_owned()));
                     let framework = &subscribed.framework_id.value;
                     tracing::info!("subscribed to the Mesos master {address} as the framework {framework}");
                 }
                 Event::Error { error } if self.roles.refuse(roles, &error.message) => {
                     tracing::warn!("the Mesos master {address} rejects a role: {}", error.message);
-                    result = Err(Failure::Roles);
+                    result = Err(Failure::Scope);
                 }
                 Event::Error { error } => {
                     result = Err(format!("it reports the error {:?}", error.message).into());
@@ -206,8 +215,9 @@ impl Driver {
             }
         }
         let handle = |state: &mut State| {
-            if let Some(refused) = refused {
-                state.refused_roles = refused;
+            if is_subscribed {
+                state.accepted_roles.clone_from(&self.roles.accepted);
+                state.refused_roles.clone_from(&self.roles.refused);
             }
             for event in events {
                 state.handle_event(event);
@@ -331,7 +341,7 @@ impl Driver {
 }
 
 /// What the framework subscribes with.
-pub fn framework_info(settings: &Settings, id: Option<Id>, roles: Vec<String>) -> FrameworkInfo {
+pub fn framework_info(settings: &Settings, id: Option<Id>, scope: FrameworkScope) -> FrameworkInfo {
     FrameworkInfo {
         id,
         name: settings.framework_name.clone(),
@@ -341,7 +351,7 @@ pub fn framework_info(settings: &Settings, id: Option<Id>, roles: Vec<String>) -
         failover_timeout: settings.failover_timeout,
         checkpoint: true,
         principal: settings.mesos_principal.clone(),
-        roles: FrameworkRoles::of(roles),
+        scope,
     }
 }
 

@@ -282,6 +282,7 @@ impl Leader {
         tokio::try_join!(self.versions.add(&effects.versions), store.commit(records))?;
         self.metrics
             .count_offers(effects.accepted_offers, effects.declined_offers);
+        self.metrics.count_kills(&effects.kills);
         calls.extend(effects.calls);
         for (kind, fields) in effects.events {
             self.events.publish(kind, fields);

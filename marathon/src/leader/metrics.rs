@@ -15,6 +15,7 @@ use prometheus_client::registry::Registry;
 use serde_json::{Value, json};
 
 use crate::engine::State;
+use crate::engine::tasks::kill::KillReason;
 
 /// The version of the JSON format, which is that of Dropwizard Metrics.
 const JSON_VERSION: &str = "4.0.0";
@@ -27,6 +28,7 @@ pub struct Metrics {
     responses: Mutex<BTreeMap<u16, usize>>,
     accepted_offers: AtomicUsize,
     declined_offers: AtomicUsize,
+    kills: Mutex<BTreeMap<KillReason, usize>>,
 }
 
 impl Default for Metrics {
@@ -36,6 +38,8 @@ impl Default for Metrics {
             responses: Mutex::default(),
             accepted_offers: AtomicUsize::default(),
             declined_offers: AtomicUsize::default(),
+            // Prometheus only sees an increase from a value that it has seen.
+            kills: Mutex::new(KillReason::ALL.map(|reason| (reason, 0)).into()),
         }
     }
 }
@@ -51,6 +55,13 @@ impl Metrics {
     pub fn count_offers(&self, accepted: usize, declined: usize) {
         self.accepted_offers.fetch_add(accepted, Ordering::Relaxed);
         self.declined_offers.fetch_add(declined, Ordering::Relaxed);
+    }
+
+    pub fn count_kills(&self, reasons: &[KillReason]) {
+        let mut kills = self.kills.lock().unwrap_or_else(PoisonError::into_inner);
+        for reason in reasons {
+            *kills.entry(*reason).or_default() += 1;
+        }
     }
 
     /// The present values. A leader passes its state, and for how long it has led.
@@ -78,6 +89,9 @@ impl Metrics {
         snapshot.offers = [("accepted", accepted), ("declined", declined)];
         snapshot.responses = responses;
         snapshot
+            .kills
+            .clone_from(&self.kills.lock().unwrap_or_else(PoisonError::into_inner));
+        snapshot
     }
 }
 
@@ -90,6 +104,7 @@ pub struct Snapshot {
     tasks: BTreeMap<&'static str, i64>,
     offers: [(&'static str, usize); 2],
     responses: BTreeMap<u16, usize>,
+    kills: BTreeMap<KillReason, usize>,
 }
 
 impl Snapshot {
@@ -119,7 +134,8 @@ impl Snapshot {
             0,
         );
         let missing: usize = state.apps.keys().map(|app| state.missing_tasks(app)).sum();
-        let help = "Tasks that are waiting for an offer or for a launch delay to expire";
+        let help =
+            "Tasks that are waiting for an offer, for a launch delay to expire, or for an unreachable agent";
         self.gauge("missing_tasks", help, missing);
         let help = "Records in ZooKeeper that cannot be read; the log names them";
         self.gauge("unreadable_records", help, state.unreadable_records());
@@ -192,6 +208,17 @@ impl Snapshot {
             "HTTP requests, by response status code",
             requests,
         );
+        let kills = Family::<_, Counter>::default();
+        for (reason, count) in &self.kills {
+            kills
+                .get_or_create(&[("reason", format!("{reason:?}"))])
+                .inc_by(*count as u64);
+        }
+        registry.register(
+            "task_kills",
+            "Tasks that Marathon or Mesos has killed, by reason",
+            kills,
+        );
         let mut text = String::new();
         // Writing to a String cannot fail.
         let _ = encode(&mut text, &registry);
@@ -220,7 +247,12 @@ impl Snapshot {
         let responses = self.responses.iter();
         let counters = responses
             .map(|(code, count)| (format!("http_requests.{code}"), *count))
-            .chain(offers);
+            .chain(offers)
+            .chain(
+                self.kills
+                    .iter()
+                    .map(|(reason, count)| (format!("task_kills.{reason:?}"), *count)),
+            );
         let counters = counters.map(|(name, count)| (format!("marathon.{name}"), json!({"count": count})));
         json!({
             "version": JSON_VERSION,

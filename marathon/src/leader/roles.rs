@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default)]
 pub struct Roles {
     /// Those of the last subscription that it has accepted.
-    accepted: BTreeSet<String>,
+    pub accepted: BTreeSet<String>,
     /// Those that it does not allow, each with its error.
     pub refused: BTreeMap<String, String>,
     has_refused: bool,

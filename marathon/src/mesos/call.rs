@@ -27,8 +27,13 @@ pub enum Call {
     Decline {
         decline: Decline,
     },
-    /// Asks for offers of all agents, also of those that were declined.
-    Revive,
+    Revive {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        revive: Option<RoleList>,
+    },
+    Suppress {
+        suppress: RoleList,
+    },
     Kill {
         kill: TaskRef,
     },
@@ -61,6 +66,18 @@ impl Call {
         Self::Decline { decline }
     }
 
+    /// Asks for offers of all agents, including those that were declined, for these roles or for all.
+    pub fn revive(roles: Option<Vec<String>>) -> Self {
+        let revive = roles.map(|roles| RoleList { roles });
+        Self::Revive { revive }
+    }
+
+    /// Asks for no offers to these roles until they are revived.
+    pub fn suppress(roles: Vec<String>) -> Self {
+        let suppress = RoleList { roles };
+        Self::Suppress { suppress }
+    }
+
     pub fn acknowledge(task: TaskRef, uuid: String) -> Self {
         let acknowledge = Acknowledge { task, uuid };
         Self::Acknowledge { acknowledge }
@@ -91,21 +108,28 @@ pub struct FrameworkInfo {
     pub checkpoint: bool,
     pub principal: Option<String>,
     #[serde(flatten)]
-    pub roles: Option<FrameworkRoles>,
+    pub scope: FrameworkScope,
 }
 
-/// The roles of a framework, with the capability that they need.
+/// The offers that a framework gets: its roles, and the capabilities that they need.
 #[derive(Debug, Serialize)]
-pub struct FrameworkRoles {
-    roles: Vec<String>,
-    capabilities: [Capability; 1],
+pub struct FrameworkScope {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    roles: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    capabilities: Vec<Capability>,
 }
 
-impl FrameworkRoles {
+impl FrameworkScope {
     /// Nothing is said of roles if there is only `*`, so that masters of every version accept the framework.
-    pub fn of(roles: Vec<String>) -> Option<Self> {
-        let capabilities = [Capability::MultiRole];
-        (roles != [ANY_ROLE]).then_some(Self { roles, capabilities })
+    pub fn of(roles: Vec<String>, has_regions: bool) -> Self {
+        let roles = (roles != [ANY_ROLE]).then_some(roles);
+        let capabilities = [
+            roles.is_some().then_some(Capability::MultiRole),
+            has_regions.then_some(Capability::RegionAware),
+        ];
+        let capabilities = capabilities.into_iter().flatten().collect();
+        Self { roles, capabilities }
     }
 }
 
@@ -113,6 +137,12 @@ impl FrameworkRoles {
 #[serde(tag = "type", rename_all = "SCREAMING_SNAKE_CASE")]
 enum Capability {
     MultiRole,
+    RegionAware,
+}
+
+#[derive(Debug, Serialize)]
+pub struct RoleList {
+    roles: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -209,7 +239,7 @@ pub struct Filters {
     pub refuse_seconds: u32,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 pub struct TaskRef {
     pub task_id: Id,
     pub agent_id: Option<Id>,

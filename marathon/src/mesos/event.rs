@@ -3,7 +3,7 @@
 use mesoscloud_marathon_api::task::TaskState;
 use serde::Deserialize;
 
-use super::offer::Offer;
+use super::offer::{Domain, Offer};
 use super::values::{Id, Nanoseconds};
 
 #[derive(Debug, Deserialize)]
@@ -30,6 +30,20 @@ pub enum Event {
 #[derive(Debug, Deserialize)]
 pub struct Subscribed {
     pub framework_id: Id,
+    master_info: Option<MasterInfo>,
+}
+
+#[derive(Debug, Deserialize)]
+struct MasterInfo {
+    domain: Option<Domain>,
+}
+
+impl Subscribed {
+    /// The master's region. Only then can agents have one.
+    pub fn region(&self) -> Option<&str> {
+        let (region, _) = self.master_info.as_ref()?.domain.as_ref()?.names()?;
+        Some(region)
+    }
 }
 
 #[derive(Debug, Deserialize)]

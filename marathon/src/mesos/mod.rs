@@ -13,7 +13,7 @@ mod values;
 
 pub use mesoscloud_marathon_api::task::TaskState;
 
-pub use self::call::{Call, Filters, FrameworkInfo, FrameworkRoles, Operations, Request, TaskRef};
+pub use self::call::{Call, Filters, FrameworkInfo, FrameworkScope, Operations, Request, TaskRef};
 pub use self::event::{Event, Source, TaskStatus};
 pub use self::launch::*;
 pub use self::offer::{Attribute, Offer, Text};

@@ -1,5 +1,7 @@
 //! An offer of an agent's free resources.
 
+use std::time::Duration;
+
 use mesoscloud_marathon_api::app::ANY_ROLE;
 use serde::Deserialize;
 
@@ -41,8 +43,16 @@ struct AllocationInfo {
 }
 
 #[derive(Debug, Clone, Deserialize)]
-struct Domain {
+pub(super) struct Domain {
     fault_domain: Option<FaultDomain>,
+}
+
+impl Domain {
+    /// The names of the region and the zone.
+    pub fn names(&self) -> Option<(&str, &str)> {
+        let domain = self.fault_domain.as_ref()?;
+        Some((&domain.region.name, &domain.zone.name))
+    }
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -71,16 +81,15 @@ impl Offer {
 
     /// The names of the agent's region and zone.
     pub fn fault_domain(&self) -> Option<(&str, &str)> {
-        let domain = self.domain.as_ref()?.fault_domain.as_ref()?;
-        Some((&domain.region.name, &domain.zone.name))
+        self.domain.as_ref()?.names()
     }
 
-    /// Whether the agent is in a maintenance window at this time, in nanoseconds since the epoch.
-    pub fn is_in_maintenance(&self, now: i128) -> bool {
+    /// Whether the agent is in a maintenance window at this time since the epoch, or will be within the `draining_time`.
+    pub fn is_in_maintenance(&self, now: Duration, draining_time: Duration) -> bool {
         self.unavailability.as_ref().is_some_and(|window| {
-            let elapsed = now - i128::from(window.start.nanoseconds);
+            let elapsed = now.as_nanos().cast_signed() - i128::from(window.start.nanoseconds);
             let is_over = |duration: Nanoseconds| elapsed > duration.nanoseconds.into();
-            elapsed >= 0 && !window.duration.is_some_and(is_over)
+            elapsed >= -draining_time.as_nanos().cast_signed() && !window.duration.is_some_and(is_over)
         })
     }
 }

@@ -23,7 +23,7 @@ use crate::engine::tasks::task::Task;
 use crate::leader::driver::{STREAM_ID, framework_info};
 use crate::leader::http::{HttpClient, http_client};
 use crate::leader::masters::Masters;
-use crate::mesos::{Call, Decoder, Event, Filters, Request, TaskState, TaskStatus};
+use crate::mesos::{Call, Decoder, Event, Filters, FrameworkScope, Request, TaskState, TaskStatus};
 use crate::settings::Settings;
 
 /// How long the tasks may take to end, in addition to the longest of their grace periods.
@@ -88,7 +88,7 @@ impl Kills {
         let info = framework_info(
             settings,
             Some((&self.framework).into()),
-            vec![settings.mesos_role.clone()],
+            FrameworkScope::of(vec![settings.mesos_role.clone()], false),
         );
         let response = connection.call(&Call::subscribe(info)).await?;
         connection.stream = response.headers().get(STREAM_ID).cloned();

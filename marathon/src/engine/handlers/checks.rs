@@ -2,25 +2,20 @@
 
 use std::time::Duration;
 
-use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::definition::{CheckProtocol, HealthCheck, ReadinessCheck, Scheme};
-use mesoscloud_marathon_api::shared::Shared;
 use rand::RngExt as _;
 use serde_json::json;
 
 use crate::engine::effects::Key;
+use crate::engine::scheduling::guarantees::Kills;
 use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::state::State;
-use crate::engine::tasks::health::{Consequence, Verdict};
+use crate::engine::tasks::health::{Consequence, Health, Verdict};
+use crate::engine::tasks::kill::KillReason;
 use crate::engine::tasks::probe::{Outcome, Probe, ProbeKind, Purpose};
 use crate::engine::tasks::readiness::{self, LastResponse, ReadinessResult};
 use crate::engine::tasks::task::Task;
-use crate::mesos::{Call, TaskState};
-
-/// In this time, at most a tenth of an app's tasks are killed as unhealthy. If all fail at once, the cause is rarely in the tasks, and
-/// may be over soon.
-const KILL_WINDOW: Duration = Duration::from_secs(5);
-const KILL_SHARE: usize = 10;
+use crate::mesos::Call;
 
 impl State {
     /// Begins the checks that are due. Each needs a call of [`Self::record_probe`].
@@ -54,29 +49,35 @@ impl State {
         due
     }
 
+    /// Every task is checked until it is ready, even outside a deployment. Otherwise it would count as useless in the next one.
     fn due_readiness_probes(&mut self) -> Vec<Probe> {
-        let apps = self
-            .deployments
-            .iter()
-            .flat_map(|deployment| deployment.open.keys());
-        let apps = apps
-            .filter_map(|id| self.apps.get(id))
-            .filter(|app| !app.readiness_checks.is_empty());
-        let apps: Vec<Shared<App>> = apps.cloned().collect();
+        let unready = self
+            .tasks
+            .values()
+            .filter(|task| task.readiness.is_some() && task.is_running());
+        let unready: Vec<_> = unready
+            .map(|task| (task.id.clone(), self.definition_of(task).cloned()))
+            .collect();
         let mut due = Vec::new();
-        for app in apps {
-            let check = &app.readiness_checks[0];
-            let index = readiness::checked_port(&app);
-            let tasks = self.tasks.of_mut(&app.id);
-            for task in
-                tasks.filter(|task| task.is_running() && task.readiness.is_some() && !is_outdated(&app, task))
-            {
-                let probe = index.and_then(|index| readiness_probe(task, check, index));
-                if let (Some(probe), Some(readiness)) = (probe, &mut task.readiness)
-                    && readiness.begin_if_due(check, self.now)
-                {
-                    due.push(probe);
+        for (id, app) in unready {
+            let Some(task) = self.tasks.get_mut(&id) else {
+                continue;
+            };
+            let probe = app.as_ref().and_then(|app| {
+                let check = app.readiness_checks.first()?;
+                Some((
+                    check,
+                    readiness_probe(task, check, readiness::checked_port(app)?)?,
+                ))
+            });
+            match (probe, &mut task.readiness) {
+                (Some((check, probe)), Some(readiness)) => {
+                    due.extend(readiness.begin_if_due(check, self.now).then_some(probe))
                 }
+                (None, Some(readiness)) if !readiness.has_result() => {
+                    self.record_readiness(&id, Outcome::Inconclusive);
+                }
+                _ => {}
             }
         }
         due
@@ -91,13 +92,15 @@ impl State {
     }
 
     fn record_readiness(&mut self, id: &str, outcome: Outcome) {
+        let app = self
+            .tasks
+            .get(id)
+            .and_then(|task| self.definition_of(task))
+            .cloned();
         let Some(task) = self.tasks.get_mut(id) else {
             return;
         };
-        let check = self
-            .apps
-            .get(&task.app)
-            .and_then(|app| app.readiness_checks.first());
+        let check = app.as_ref().and_then(|app| app.readiness_checks.first());
         let response = match (outcome, check) {
             (Outcome::Response { status, .. }, Some(check))
                 if check.http_status_codes_for_ready.contains(&status) =>
@@ -122,6 +125,9 @@ impl State {
             _ => None,
         };
         if let Some(readiness) = &mut task.readiness {
+            if !readiness.has_result() {
+                self.touched.insert(task.app.clone());
+            }
             readiness.finish(response);
         }
     }
@@ -224,29 +230,41 @@ impl State {
         }
         match (consequence, result) {
             (Consequence::Confirm, _) => effects.calls.push(Call::reconcile(vec![task.reference()])),
-            (Consequence::Kill, Err(reason)) if task.killed_at.is_none() => {
+            _ if task.killed_at.is_some() => {}
+            (Consequence::Kill, Err(reason)) => {
                 let task = task.clone();
-                self.kill_unhealthy(&task, reason);
+                self.kill_unhealthy(&task, index, reason);
+            }
+            (_, Ok(())) if task.healthy() == Some(true) => {
+                if self.kills.get_mut(&task.app).is_some_and(Kills::note_healthy) {
+                    let app = task.app.clone();
+                    let checks = self.tasks.of_mut(&app).flat_map(|task| &mut task.health);
+                    checks.for_each(Health::reconsider);
+                    effects.changed.insert(Key::Tasks(app));
+                }
             }
             _ => {}
         }
     }
 
-    /// Kills an unhealthy task, unless too many of its app have just been killed. Then its next failure comes back here.
-    fn kill_unhealthy(&mut self, task: &Task, reason: &str) {
-        let now = self.now;
-        let allowed = self.tasks.count(&task.app).div_ceil(KILL_SHARE);
-        self.unhealthy_kills
-            .retain(|_, (since, _)| now.since(*since) < KILL_WINDOW);
-        let (_, count) = self.unhealthy_kills.entry(task.app.clone()).or_insert((now, 0));
-        if *count >= allowed {
+    /// Kills an unhealthy task, unless too many of its app have been killed. Then the next failure of this check comes back here.
+    fn kill_unhealthy(&mut self, task: &Task, check: usize, reason: &str) {
+        let is_killed = self.kill(&[task.reference()], KillReason::Unhealthy, reason) > 0;
+        let kills = self.kills.get(&task.app).zip(self.apps.get(&task.app));
+        let awaits_proof = kills.is_some_and(|(kills, app)| kills.awaits_proof(app));
+        if !is_killed {
+            if let Some(task) = self.tasks.get_mut(&task.id) {
+                task.health[check].set_urgent(!awaits_proof);
+            }
             return;
         }
-        *count += 1;
-        tracing::info!("killing the unhealthy task {}", task.id);
-        self.kill_task(&task.id);
-        let message = format!("Task was killed since health check failed. Reason: {reason}");
-        self.record_failure(task, TaskState::Killed, &message);
+        if awaits_proof && !task.has_never_been_healthy() {
+            tracing::warn!(
+                "no task of {} passes its health checks; the tasks that used to pass them keep running until a new one does",
+                task.app
+            );
+        }
+        self.record_health_failure(task, reason);
         let killed = json!({
             "appId": task.app, "taskId": task.id, "instanceId": task.instance_id(), "version": task.version,
             "reason": reason, "host": task.host, "slaveId": task.slave,

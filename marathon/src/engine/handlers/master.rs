@@ -20,7 +20,10 @@ impl State {
     /// Handles one event of Mesos' scheduler API. [`Self::settle`] decides what follows from several.
     pub fn handle_event(&mut self, event: Event) {
         match event {
-            Event::Subscribed { subscribed } => self.register(subscribed.framework_id.value),
+            Event::Subscribed { subscribed } => {
+                self.home_region = subscribed.region().map(str::to_owned);
+                self.register(subscribed.framework_id.value);
+            }
             Event::Offers { offers } => self.use_offers(offers.offers),
             Event::Update { update } => self.update_task(update.status),
             Event::Error { error } if error.is_removal() => {
@@ -42,9 +45,9 @@ impl State {
             self.effects.changed.insert(Key::Framework);
         }
         self.registered_at = Some(self.now);
-        self.revived_at = None;
-        self.wants_offers.extend(self.short.keys().cloned());
-        self.wants_all_offers = self.roles().len() > 1 || self.reservations.values().next().is_some();
+        self.renew_offers();
+        // Their upgrades may have waited for a role.
+        self.touched.extend(self.short.keys().cloned());
         self.reconciled_at = is_new.then_some(Timestamp::EPOCH);
         self.agents.clear();
         for task in self.tasks.values_mut() {
@@ -57,7 +60,7 @@ impl State {
         // The leader before may have stored these changes, but not made the calls. And only the master knows the results of its checks.
         let killed = self.tasks.values().filter(|task| task.killed_at.is_some());
         for id in killed.map(|task| task.id.clone()).collect::<Vec<_>>() {
-            self.kill_task(&id);
+            self.repeat_kill(&id);
         }
         let is_open = |task: &&Task| {
             let is_checked = task.checks.iter().any(|check| !check.is_made_by_marathon());

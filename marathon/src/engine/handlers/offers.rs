@@ -1,5 +1,6 @@
 //! What becomes of Mesos' offers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use mesoscloud_marathon_api::app::App;
@@ -7,12 +8,12 @@ use mesoscloud_marathon_api::shared::Shared;
 use mesoscloud_marathon_api::time::Timestamp;
 
 use super::announce::Condition;
-use super::candidate::Candidate;
+use super::candidate::{Candidate, Index};
 use super::reserved_offers::{Reserved, reserved_in};
 use crate::engine::effects::Key;
 use crate::engine::scheduling::matcher::{Demand, Share, Supply};
 use crate::engine::scheduling::plan::is_outdated;
-use crate::engine::scheduling::queue::{Reason, Reasons};
+use crate::engine::scheduling::queue::{MAX_REFUSED, Reason, Reasons};
 use crate::engine::scheduling::spread::Spread;
 use crate::engine::scheduling::task_info::{Launch, task_info};
 use crate::engine::state::State;
@@ -22,7 +23,7 @@ use crate::engine::tasks::ports;
 use crate::engine::tasks::readiness;
 use crate::engine::tasks::task::Task;
 use crate::engine::tasks::volume::VolumeId;
-use crate::mesos::{Call, Filters, Offer, Operations};
+use crate::mesos::{Call, Filters, Id, Offer, Operations};
 
 /// How many tasks one offer gets at most. What is left of it is offered again at once.
 const TASKS_PER_OFFER: usize = 100;
@@ -30,6 +31,8 @@ const TASKS_PER_OFFER: usize = 100;
 const LAUNCH_BUDGET_BYTES: usize = 8 << 20;
 /// For how many seconds an agent is not offered again, unless there are new tasks.
 const DECLINE_SECONDS: u32 = 120;
+/// For how many seconds an agent is not offered again if a decision waits for its next offer.
+const RETRY_SECONDS: u32 = 10;
 
 /// An app that needs tasks.
 struct Seeker<'a> {
@@ -37,14 +40,15 @@ struct Seeker<'a> {
     missing: usize,
     demand: Demand<'a>,
     spread: Spread<'a>,
-    /// The offers that it may still use, by their indexes, and why it has not used each the last time. Before its first turn, all.
-    open: Option<Vec<(usize, Reasons)>>,
+    /// The offers that it may still use, by their indexes, and why it has not used each the last time.
+    open: Vec<(usize, Reasons)>,
 }
 
 impl State {
     /// Accepts offers for the tasks that fit, and declines the others. In each turn, an app gets one task on each agent, so that its
     /// tasks are spread and no app takes everything.
     pub(in crate::engine) fn use_offers(&mut self, offers: Vec<Offer>) {
+        self.look_for_moved_volumes(&offers);
         let mut candidates: Vec<Candidate> = offers.into_iter().map(|offer| self.candidate(offer)).collect();
         let reserved: Vec<Reserved> = candidates.iter().map(|it| reserved_in(&it.offer)).collect();
         for (candidate, reserved) in candidates.iter().zip(&reserved) {
@@ -60,39 +64,51 @@ impl State {
             .keys()
             .filter_map(|id| self.launchable(id).cloned())
             .collect();
+        let mut index = Index::of(&candidates);
         // Most apps are done after their first turn, and need not be kept.
         let mut seekers = Vec::new();
         for app in &waiting {
-            let missing = self.missing_instances(app, self.missing_tasks(&app.id));
+            if app.is_resident() {
+                self.review_absent_volumes(app, &mut candidates, &reserved, &index);
+            }
+            let missing = self.missing_instances(app, self.tasks_to_launch(&app.id));
             if missing == 0 {
-                self.decline_for_volumes(app, &candidates, &reserved);
-                continue;
-            }
-            if app.is_resident() && !self.can_reserve(app) {
-                continue;
-            }
-            let mut seeker = Seeker {
-                app,
-                missing,
-                demand: Demand::of_instance(app),
-                spread: self.spread(app),
-                open: None,
-            };
-            if self.take_turn(&mut seeker, &mut candidates) {
-                seekers.push(seeker);
+                self.decline_for_volumes(app, index.of_role(&app.role), &candidates, &reserved);
+            } else if !app.is_resident() || self.can_reserve(app) {
+                seekers.extend(self.take_first_turn(app, missing, &mut candidates, &mut index));
             }
         }
         while !seekers.is_empty() {
-            seekers.retain_mut(|seeker| self.take_turn(seeker, &mut candidates));
+            seekers.retain_mut(|seeker| {
+                let offers = std::mem::take(&mut seeker.open).into_iter();
+                self.take_turn(
+                    seeker,
+                    offers.map(|(index, reasons)| (index, Some(reasons))),
+                    &mut candidates,
+                )
+            });
         }
+        self.respond(candidates);
+        self.settle();
+        self.review_roles();
+    }
 
-        let mut unused = Vec::new();
+    fn respond(&mut self, candidates: Vec<Candidate>) {
+        let mut unused = BTreeMap::<u32, Vec<Id>>::new();
         for Candidate {
-            offer, operations, ..
+            offer,
+            operations,
+            is_needed_again,
+            ..
         } in candidates
         {
             if operations.is_empty() {
-                unused.push(offer.id.clone());
+                let seconds = match (self.can_launch(), is_needed_again) {
+                    (false, _) => 0,
+                    (true, true) => RETRY_SECONDS,
+                    (true, false) => DECLINE_SECONDS,
+                };
+                unused.entry(seconds).or_default().push(offer.id.clone());
             } else {
                 self.effects.accepted_offers += 1;
                 self.effects
@@ -100,12 +116,11 @@ impl State {
                     .push(Call::accept(offer.id.clone(), operations));
             }
         }
-        if !unused.is_empty() {
-            let refuse_seconds = if self.can_launch() { DECLINE_SECONDS } else { 0 };
-            self.effects.declined_offers += unused.len();
+        for (refuse_seconds, offers) in unused {
+            self.effects.declined_offers += offers.len();
             self.effects
                 .calls
-                .push(Call::decline(unused, Filters { refuse_seconds }));
+                .push(Call::decline(offers, Filters { refuse_seconds }));
         }
     }
 
@@ -113,11 +128,14 @@ impl State {
         if self.agents.insert(offer.agent_id.value.clone()) {
             self.new_agents_since.get_or_insert(self.now);
         }
-        let now = self.now.since(Timestamp::EPOCH).as_nanos().cast_signed();
+        let now = self.now.since(Timestamp::EPOCH);
+        let regions = offer.fault_domain().zip(self.home_region.as_deref());
         Candidate {
             place: place::of_offer(&offer).into(),
             supply: Supply::of(&offer),
-            is_in_maintenance: offer.is_in_maintenance(now),
+            is_in_maintenance: offer.is_in_maintenance(now, self.policy().draining_time),
+            is_remote: regions.is_some_and(|((region, _), home)| region != home),
+            is_needed_again: false,
             operations: Operations::default(),
             offer: Arc::new(offer),
         }
@@ -125,7 +143,7 @@ impl State {
 
     /// Where an app's tasks are for its constraints. Those that are being replaced do not count: otherwise an app with
     /// a task on each agent that it may use could never be changed (`ResourceMatcher.scala`).
-    fn spread<'a>(&self, app: &'a App) -> Spread<'a> {
+    pub(super) fn spread<'a>(&self, app: &'a App) -> Spread<'a> {
         if app.is_resident() {
             return self.resident_spread(app);
         }
@@ -146,7 +164,7 @@ impl State {
 
     /// The definition of an app that is missing tasks, unless no task may be launched now.
     pub(super) fn launchable(&self, id: &str) -> Option<&Shared<App>> {
-        let is_due = self.missing_tasks(id) > 0 && !self.backoff.delays(id, self.now);
+        let is_due = self.tasks_to_launch(id) > 0 && !self.backoff.delays(id, self.now);
         self.present(id)
             .filter(|app| is_due && self.secrets_of(app).is_ok())
     }
@@ -160,21 +178,53 @@ impl State {
         self.effects.launch_bytes < LAUNCH_BUDGET_BYTES
     }
 
-    /// Launches one task of an app on each offer that it fits. Returns whether the app should have another turn.
-    fn take_turn(&mut self, seeker: &mut Seeker<'_>, candidates: &mut [Candidate]) -> bool {
-        let all = || {
-            (0..candidates.len())
-                .filter(|index| candidates[*index].offer.role() == seeker.app.role)
-                .map(|index| (index, Reasons::default()))
-                .collect()
+    /// Returns the app's seeker if it should have another turn.
+    fn take_first_turn<'a>(
+        &mut self,
+        app: &'a App,
+        missing: usize,
+        candidates: &mut [Candidate],
+        index: &mut Index,
+    ) -> Option<Seeker<'a>> {
+        let mut seeker = Seeker {
+            app,
+            missing,
+            demand: Demand::of_instance(app, self.policy()),
+            spread: self.spread(app),
+            open: Vec::new(),
         };
-        let is_first = seeker.open.is_none();
-        let (offers, missing) = (seeker.open.take().unwrap_or_else(all), seeker.missing);
-        let (mut open, mut closed) = (Vec::new(), Vec::new());
+        let may_fit = index.may_fit(&app.role, &seeker.demand, candidates);
+        // If none fits, it only looks at as many as the queue shows.
+        let offers = index
+            .of_role(&app.role)
+            .iter()
+            .take(if may_fit { usize::MAX } else { MAX_REFUSED });
+        let goes_on = self.take_turn(&mut seeker, offers.map(|index| (*index, None)), candidates);
+        if may_fit {
+            index.note_result(&app.role, seeker.missing < missing);
+        }
+        if seeker.missing == missing && self.can_launch() {
+            self.make_room(app, candidates, index);
+        }
+        goes_on.then_some(seeker)
+    }
+
+    /// Launches one task of an app on each of these offers that it fits. Each comes with the outcome of the last turn, if there was one.
+    /// Returns whether the app should have another turn.
+    fn take_turn(
+        &mut self,
+        seeker: &mut Seeker<'_>,
+        offers: impl Iterator<Item = (usize, Option<Reasons>)>,
+        candidates: &mut [Candidate],
+    ) -> bool {
+        let (missing, mut open, mut closed) = (seeker.missing, Vec::new(), Vec::new());
         for (index, before) in offers {
             let candidate = &mut candidates[index];
+            if before.is_none() && (seeker.missing == 0 || !self.can_launch()) {
+                break;
+            }
             if seeker.missing == 0 || !self.has_room(candidate) {
-                closed.extend((!is_first).then_some((index, before)));
+                closed.extend(before.map(|reasons| (index, reasons)));
                 continue;
             }
             let reasons = mismatch(seeker, candidate);
@@ -192,7 +242,7 @@ impl State {
         }
         let goes_on = (1..missing).contains(&seeker.missing);
         if goes_on {
-            seeker.open = Some(open);
+            seeker.open = open;
         } else {
             closed.append(&mut open);
         }
@@ -254,6 +304,7 @@ impl State {
         let info = task_info(app, &task, launch);
         self.effects.launch_bytes += serde_json::to_vec(&info).map_or(0, |text| text.len());
         candidate.operations.launch.push(info);
+        self.backoff.note_launch(&app.id);
         self.effects.announce(&task, Condition::Provisioned);
         self.effects.changed.insert(Key::Tasks(app.id.clone()));
         self.touched.insert(app.id.clone());
@@ -265,10 +316,8 @@ impl State {
 fn mismatch(seeker: &Seeker<'_>, candidate: &Candidate) -> Reasons {
     if !candidate.supply.has_role(&seeker.demand) {
         Reason::UnfulfilledRole.into()
-    } else if !seeker.spread.allows(&candidate.place) {
-        Reason::UnfulfilledConstraint.into()
-    } else if candidate.is_in_maintenance {
-        Reason::AgentMaintenance.into()
+    } else if let Some(reason) = candidate.rejects(seeker.app, &seeker.spread) {
+        reason.into()
     } else {
         candidate.supply.lacks(&seeker.demand)
     }

@@ -111,11 +111,15 @@ impl State {
             // It may no longer fail.
             self.backoff.reset(id);
         }
-        if new.is_none() {
-            self.release_app(id);
-        }
-        if new.is_none() && self.failures.remove(id).is_some() {
-            self.effects.changed.insert(Key::Tasks(id.to_owned()));
+        match new {
+            Some(new) => self.disown_other_volumes(new),
+            None => {
+                self.release_app(id);
+                self.fallbacks.remove(id);
+                if self.failures.remove(id).is_some() | self.kills.remove(id).is_some() {
+                    self.effects.changed.insert(Key::Tasks(id.to_owned()));
+                }
+            }
         }
     }
 }

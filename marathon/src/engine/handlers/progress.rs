@@ -1,5 +1,7 @@
 //! How deployments go on, one step after another (`DeploymentActor.scala`).
 
+use mesoscloud_marathon_api::app::App;
+use mesoscloud_marathon_api::shared::Shared;
 use serde_json::json;
 
 use crate::engine::apps::deployment::{ActionKind, Deployment};
@@ -66,6 +68,14 @@ impl State {
         };
         for app in deployment.apps() {
             if self.apps.contains_key(app) {
+                let [before, after] =
+                    [&deployment.original, &deployment.target].map(|tree| tree.apps.get(app));
+                let has_run = match (deployment.holds(app), deployment.open.contains_key(app)) {
+                    (true, _) => before,
+                    (false, true) => before.or(after),
+                    (false, false) => after,
+                };
+                self.fallbacks.entry(app.clone()).or_insert(has_run.cloned());
                 self.halted.insert(app.clone());
                 self.effects.changed.insert(Key::App(app.clone()));
             }
@@ -73,6 +83,55 @@ impl State {
         }
         self.end_deployment(deployment.version.clone(), "deployment_failed");
         true
+    }
+
+    /// An app whose deployment was given up stays halted until it has all its tasks anyway, or until it has its turn in a deployment that
+    /// replaces them. Scaling does not resume it.
+    pub(super) fn review_halt(&mut self, id: &str) {
+        if !self.halted.contains(id) || self.held_by(id).is_some() {
+            return;
+        }
+        let is_over = self.apps.get(id).is_none_or(|app| {
+            let is_complete = i32::try_from(self.tasks.count(id)) == Ok(app.instances)
+                && !self.tasks.of(id).any(|task| plan::is_outdated(app, task));
+            is_complete
+                || self
+                    .deployments
+                    .of(id)
+                    .is_some_and(|deployment| deployment.reconfigures(id))
+        });
+        if is_over {
+            self.halted.remove(id);
+            self.effects.changed.insert(Key::App(id.to_owned()));
+        }
+    }
+
+    /// Drops an app's fallback when its present definition has been deployed. Until then, the fallback follows its scaling.
+    pub(super) fn review_fallback(&mut self, id: &str) {
+        let app = self.apps.get(id).filter(|_| self.held_by(id).is_none());
+        let Some((app, fallback)) = app.zip(self.fallbacks.get_mut(id)) else {
+            return;
+        };
+        let is_deploying = self.deployments.of(id).is_some_and(|it| it.open.contains_key(id));
+        if !is_deploying && !self.halted.contains(id) {
+            self.fallbacks.remove(id);
+        } else if fallback.as_ref().is_none_or(|it| it.instances != app.instances) {
+            fallback.get_or_insert_with(|| app.clone()).instances = app.instances;
+        } else {
+            return;
+        }
+        self.effects.changed.insert(Key::App(id.to_owned()));
+    }
+
+    /// Earlier releases and the takeover have stored no fallbacks. Only a task shows that a halted app's definition has ever run.
+    pub(in crate::engine) fn infer_fallbacks(&mut self) {
+        let without = self.halted.iter().filter(|id| !self.fallbacks.contains_key(*id));
+        let inferred = without.map(|id| {
+            let has_run = |app: &&Shared<App>| self.tasks.of(id).any(|task| !plan::is_outdated(app, task));
+            (id.clone(), self.present(id).filter(has_run).cloned())
+        });
+        let inferred: Vec<_> = inferred.collect();
+        self.fallbacks.extend(inferred);
     }
 
     fn end_deployment(&mut self, version: String, event: &'static str) {

@@ -12,7 +12,7 @@ use super::announce::Condition;
 use super::candidate::Candidate;
 use super::residents::AFTERMATH;
 use crate::engine::scheduling::matcher::Demand;
-use crate::engine::scheduling::queue::{Reason, Reasons};
+use crate::engine::scheduling::queue::{MAX_REFUSED, Reason, Reasons};
 use crate::engine::state::State;
 use crate::engine::tasks::reservation::{InstanceKey, Reservation, Stage};
 use crate::engine::tasks::task::Task;
@@ -35,7 +35,7 @@ pub(super) fn reserved_in(offer: &Offer) -> Reserved {
     reserved
 }
 
-fn volumes_in(resources: &[Resource]) -> Vec<VolumeId> {
+pub(super) fn volumes_in(resources: &[Resource]) -> Vec<VolumeId> {
     let ids = resources.iter().filter_map(Resource::persistence_id);
     ids.map(|id| VolumeId(id.to_owned())).collect()
 }
@@ -69,45 +69,24 @@ impl State {
                         (agent.clone(), host.clone(), candidate.place.clone());
                 });
             }
+            if let Some(it) = self.reservations.get_mut(key) {
+                it.absent_since = None;
+            }
             self.confirm(key);
         }
     }
 
-    /// Gives an app the volumes that this framework has once made for it, if they are those of its definition. Any others are left alone:
-    /// another Marathon can have the same role, and an app with the same id.
-    fn adopt(&mut self, key: &InstanceKey, resources: &[Resource], role: &str) {
-        let volumes = volumes_in(resources);
-        if volumes.is_empty() {
-            return;
-        }
-        let paths: BTreeSet<&str> = volumes.iter().map(VolumeId::container_path).collect();
-        let fits = |app: &App| paths == app.persistent_volumes().map(|(path, _)| path).collect();
-        let is_expected = self.reservations.get(key).is_some();
-        let is_own = is_expected
-            || resources
-                .iter()
-                .all(|it| it.framework() == self.framework.as_deref());
-        let names = volumes
-            .iter()
-            .map(|id| id.0.as_str())
-            .collect::<Vec<_>>()
-            .join(", ");
-        if !is_own || !self.apps.get(&key.app).is_some_and(|app| fits(app)) {
-            if self.unknown_reservations.insert(key.clone()) {
-                tracing::warn!(
-                    "ignoring the volumes {names} of the role {role}: Marathon has no record of them"
-                );
+    /// An agent that is new can be one that has come back with another id. Only the roles of its volumes are offered them.
+    pub(super) fn look_for_moved_volumes(&mut self, offers: &[Offer]) {
+        let mut agents = offers.iter().map(|offer| &offer.agent_id.value);
+        if self.accepted_roles.len() > 1
+            && agents.any(|agent| !self.agents.contains(agent) && !self.tasks.has_agent(agent))
+        {
+            let roles: BTreeSet<String> = self.reservations.values().map(|it| it.role.clone()).collect();
+            for role in roles {
+                self.look_at_offers(&role);
             }
-            return;
         }
-        tracing::info!(
-            "the app {} adopts the volumes {names}, of which Marathon had no record",
-            key.app
-        );
-        if !is_expected {
-            self.add_reservation(Reservation::adopted(key.clone(), role, self.now));
-        }
-        self.update_reservation(key, |it| it.volumes = volumes);
     }
 
     /// Starts the tasks of the instances whose volumes are offered, and gives back what has been released.
@@ -149,7 +128,7 @@ impl State {
         } else {
             candidate
                 .supply
-                .take_reserved(&Demand::of(&app), resources, &mut self.random)
+                .take_reserved(&Demand::of(&app, &self.rules.policy), resources, &mut self.random)
         };
         let reasons = share.as_ref().err().copied().unwrap_or_default();
         self.queue
@@ -166,13 +145,21 @@ impl State {
     }
 
     /// Notes in the queue that offers are of no use to an app which only waits for the volumes that it has.
-    pub(super) fn decline_for_volumes(&mut self, app: &App, candidates: &[Candidate], reserved: &[Reserved]) {
-        let offers = candidates.iter().zip(reserved).filter(|(candidate, reserved)| {
-            candidate.offer.role() == app.role && reserved.keys().all(|key| key.app != app.id)
-        });
+    pub(super) fn decline_for_volumes(
+        &mut self,
+        app: &App,
+        offers: &[usize],
+        candidates: &[Candidate],
+        reserved: &[Reserved],
+    ) {
+        let useless = offers
+            .iter()
+            .filter(|index| reserved[**index].keys().all(|key| key.app != app.id));
         let reasons = Reasons::from(Reason::NoCorrespondingReservationFound);
-        self.queue
-            .record(&app.id, offers.map(|(it, _)| (&it.offer, reasons)), self.now);
+        let outcomes = useless
+            .take(MAX_REFUSED)
+            .map(|index| (&candidates[*index].offer, reasons));
+        self.queue.record(&app.id, outcomes, self.now);
     }
 
     /// Whether the master has had the time to name unknown tasks, and to offer their volumes. Otherwise the app tries again.
@@ -211,6 +198,7 @@ impl State {
             return;
         };
         (reservation.stage, reservation.task) = (Stage::Requested, reservation.key.task_id(0));
+        (reservation.is_unused, reservation.is_made_here) = (true, true);
         let owner = Owner::instance(
             &app.role,
             self.rules.principal.clone(),
@@ -232,7 +220,7 @@ impl State {
 }
 
 /// Destroys the volumes among the resources, and ends the reservation of all.
-fn give_back(candidate: &mut Candidate, resources: &[Resource]) {
+pub(super) fn give_back(candidate: &mut Candidate, resources: &[Resource]) {
     let operations = &mut candidate.operations;
     let volumes = resources.iter().filter(|it| it.persistence_id().is_some());
     operations.destroy.extend(volumes.filter_map(Portion::whole));

@@ -1,20 +1,22 @@
 //! The life cycle of reservations. [`super::reserved_offers`] has what happens to them in offers.
 //!
 //! Mesos does not report whether it has reserved or destroyed something, and an agent can be away for any time. So a reservation is stored
-//! before it is asked for, and only [`State::release`] ever leads to the destruction of a volume: for the deletion of its app and for the
-//! wipe of its task. No timeout does, and neither does the absence of a record, which a restore can cause.
+//! before it is asked for, and only [`State::release`] ever leads to the destruction of a volume: for the deletion of its app, for the
+//! wipe of its task, and for a spare that this leader has made and never used. No timeout does, and neither does the absence of a record,
+//! which a restore can cause.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mesoscloud_marathon_api::app::App;
-use mesoscloud_marathon_api::definition::KillSelection;
 use mesoscloud_marathon_api::time::Timestamp;
 
 use crate::engine::effects::Key;
 use crate::engine::scheduling::spread::Spread;
+use crate::engine::scheduling::victims;
 use crate::engine::state::State;
+use crate::engine::tasks::kill::KillReason;
 use crate::engine::tasks::reservation::{InstanceKey, Reservation, Stage};
 use crate::engine::tasks::task::{Task, TaskView};
 use crate::mesos::TaskState;
@@ -66,7 +68,7 @@ impl State {
         self.reservations.insert(reservation);
     }
 
-    fn forget_reservation(&mut self, key: &InstanceKey) {
+    pub(super) fn forget_reservation(&mut self, key: &InstanceKey) {
         self.reservations.remove(key);
         self.note_change(key);
     }
@@ -102,48 +104,83 @@ impl State {
         spread
     }
 
-    /// Suspends the reservations for which an app has no instances, and resumes suspended ones before new ones are made.
-    pub(super) fn review_reservations(&mut self, id: &str, missing_tasks: usize) {
+    /// Suspends the reservations for which an app has no instances, and kills their tasks. Until its turn in a deployment, tasks keep running.
+    pub(super) fn suspend_surplus(&mut self, id: &str) {
+        let Some(app) = self.apps.get(id).filter(|app| app.is_resident()) else {
+            return;
+        };
+        let spared = |it: &Reservation| self.tasks.get(&it.task).filter(|task| task.killed_at.is_none());
+        let active = self.reservations.of(id).filter(|it| it.is_active());
+        let active: Vec<_> = active.map(|it| (it, spared(it).map(Task::fitness))).collect();
+        let count = active
+            .len()
+            .saturating_sub(usize::try_from(app.instances).unwrap_or(0));
+        if count == 0 {
+            return;
+        }
+        let has_turn = self.held_by(id).is_none() && !self.is_paused(id);
+        let surplus = victims::choose_instances(app, active, count).into_iter();
+        let surplus = surplus.filter(|it| has_turn || spared(it).is_none());
+        let (keys, tasks): (Vec<_>, Vec<_>) = surplus.map(|it| (it.key.clone(), it.task.clone())).unzip();
+        let now = self.now;
+        for key in keys {
+            self.update_reservation(&key, |it| it.suspended_at = Some(now));
+        }
+        self.kill_known(&tasks, KillReason::ScaleDown);
+    }
+
+    /// Resumes suspended reservations before new ones are made, and gives back those that are neither needed nor have data.
+    pub(super) fn review_spares(&mut self, id: &str, missing_tasks: usize) {
         let Some(app) = self.apps.get(id).filter(|app| app.is_resident()).cloned() else {
             return;
         };
-        // Those that scaling down would keep for the longest come first.
-        let rank = |it: &Reservation| {
-            let created_at = it.created_at.since(Timestamp::EPOCH).as_millis().cast_signed();
-            let sign = if app.kill_selection == KillSelection::YoungestFirst {
-                1
-            } else {
-                -1
-            };
-            (Reverse(it.suspended_at), !it.has_data(), sign * created_at)
-        };
-        let mut usable: Vec<&Reservation> = self.reservations.of(id).filter(|it| it.is_usable()).collect();
-        usable.sort_by_key(|it| rank(it));
-        let (active, suspended): (Vec<&Reservation>, Vec<_>) =
-            usable.into_iter().partition(|it| it.is_active());
-
-        let surplus = active
-            .len()
-            .saturating_sub(usize::try_from(app.instances).unwrap_or(0));
-        let is_ending = |it: &&Reservation| {
-            self.tasks
-                .get(&it.task)
-                .is_none_or(|task| task.killed_at.is_some())
-        };
-        let surplus = active.into_iter().rev().filter(is_ending).take(surplus);
-        let mut changes: Vec<_> = surplus.map(|it| (it.key.clone(), Some(self.now))).collect();
-
+        let spares = self
+            .reservations
+            .of(id)
+            .filter(|it| it.is_usable() && !it.is_active());
+        let mut spares: Vec<&Reservation> = spares.collect();
+        // The reverse of the order in which scaling down suspends them.
+        spares.sort_by_key(|it| {
+            Reverse((
+                it.suspended_at,
+                it.has_data(),
+                victims::seniority(&app, it.created_at),
+            ))
+        });
         let mut spread = self.resident_spread(&app);
         // Data stay where they are, whatever the constraints say now. A reservation without any is no better than a new one.
-        let resumed = suspended.into_iter().filter(|it| {
+        let resumed = spares.into_iter().filter(|it| {
             let is_allowed = it.has_data() || spread.allows(&it.attributes);
             is_allowed.then(|| spread.add(&it.attributes)).is_some()
         });
         let resumed = resumed.take(self.missing_instances(&app, missing_tasks));
-        changes.extend(resumed.map(|it| (it.key.clone(), None)));
-        for (key, suspended_at) in changes {
-            self.update_reservation(&key, |it| it.suspended_at = suspended_at);
+        let now = self.now;
+        for key in resumed.map(|it| it.key.clone()).collect::<Vec<_>>() {
+            self.update_reservation(&key, |it| {
+                it.suspended_at = None;
+                // The instance's data begin now, so it must not count as older than the others.
+                if it.stage == Stage::Held && (!it.has_data() || it.is_adopted) {
+                    it.created_at = now;
+                }
+            });
             self.wants_offers.insert(key.app);
+        }
+        // Until then, one that has come late may still be the first that can be used.
+        let is_complete = self.missing_instances(&app, missing_tasks) == 0
+            && self
+                .reservations
+                .of(id)
+                .all(|it| !it.is_active() || it.stage == Stage::Held);
+        let is_needless = |it: &&Reservation| {
+            is_complete
+                && it.is_made_here
+                && !it.has_data()
+                && !it.is_active()
+                && !matches!(it.stage, Stage::Released(_))
+        };
+        let needless = self.reservations.of(id).filter(is_needless);
+        for key in needless.map(|it| it.key.clone()).collect::<Vec<_>>() {
+            self.release(&key);
         }
     }
 
@@ -156,6 +193,18 @@ impl State {
         {
             let now = self.now;
             self.update_reservation(&key, |it| it.suspended_at = Some(now));
+        }
+    }
+
+    /// Notes that a task may have written to its volumes.
+    pub(super) fn note_start(&mut self, task: &Task) {
+        if !task.volumes.is_empty()
+            && let Some(key) = self
+                .reservation_of(&task.id)
+                .filter(|it| it.is_unused)
+                .map(|it| it.key.clone())
+        {
+            self.update_reservation(&key, |it| it.is_unused = false);
         }
     }
 
@@ -178,31 +227,6 @@ impl State {
         }
     }
 
-    /// After a restore, a task that is not known can be one with volumes. Its app waits for them to be offered, rather than begin with
-    /// empty ones.
-    pub(super) fn note_unknown_task(&mut self, id: &str) {
-        let Some(key) = InstanceKey::of(id) else {
-            return;
-        };
-        if let Some(known) = self.reservations.get(&key) {
-            if !known.volumes.is_empty() && !known.has_data() {
-                self.confirm(&key);
-                self.update_reservation(&key, |it| id.clone_into(&mut it.task));
-            }
-        } else if let Some(app) = self.apps.get(&key.app).filter(|app| app.is_resident()) {
-            let mut reservation = Reservation::adopted(key, &app.role, self.now);
-            id.clone_into(&mut reservation.task);
-            self.add_reservation(reservation);
-        }
-    }
-
-    /// Whether an unknown task may still occupy volumes that this app would adopt.
-    pub(super) fn awaits_unknown_volumes(&self, app: &App) -> bool {
-        let mut stopping = self.unknown_tasks.stopping(app, self.now);
-        app.is_resident()
-            && stopping.any(|key| self.reservations.get(key).is_none_or(|it| it.volumes.is_empty()))
-    }
-
     /// Has the volumes of a task destroyed, and its resources given back.
     pub(super) fn release_task(&mut self, task: &str) {
         if let Some(key) = self.reservation_of(task).map(|it| it.key.clone()) {
@@ -210,18 +234,20 @@ impl State {
         }
     }
 
-    /// Does the same for a deleted app. Adopted volumes that it has never used stay, because its owner may not know of them.
+    /// Has the volumes of a deleted app destroyed. Adopted volumes that it has never used stay, because its owner may not know of them.
     pub(super) fn release_app(&mut self, app: &str) {
         let kept = self
             .reservations
             .of(app)
             .filter(|it| !matches!(it.stage, Stage::Released(_)));
         for reservation in kept.cloned().collect::<Vec<_>>() {
-            if reservation.is_adopted {
-                self.forget_reservation(&reservation.key);
-            } else {
-                self.kill_task(&reservation.task);
+            if !reservation.is_adopted {
+                self.kill_known(&[&reservation.task], KillReason::AppDeleted);
                 self.release(&reservation.key);
+            } else if reservation.stage == Stage::Held {
+                self.update_reservation(&reservation.key, |it| it.suspended_at = Some(Timestamp::EPOCH));
+            } else {
+                self.forget_reservation(&reservation.key);
             }
         }
     }
@@ -229,7 +255,9 @@ impl State {
     fn release(&mut self, key: &InstanceKey) {
         let until = self.now + RELEASE_TIMEOUT;
         self.update_reservation(key, |it| it.stage = Stage::Released(until));
-        self.wants_all_offers = true;
+        if let Some(role) = self.reservations.get(key).map(|it| it.role.clone()) {
+            self.revive(&role);
+        }
     }
 
     /// Stops waiting for reservations that have not appeared, and forgets those of which nothing more is expected.

@@ -12,7 +12,6 @@ use crate::engine::apps::history::{DELETED_APP_DAYS, MAX_BYTES, MAX_CHANGES, MAX
 use crate::engine::apps::tree::{Group, ROOT, Tree, below, is_within};
 use crate::engine::effects::Key;
 use crate::engine::state::State;
-use crate::engine::tasks::task::Fitness;
 use crate::error::ApiError;
 
 impl State {
@@ -44,8 +43,7 @@ impl State {
         let tasks = self.tasks.of(&restored.id);
         let untouched = tasks.filter(|task| (restored_from..undone_from).contains(&&task.version));
         // The rollback would wait for those that do not serve, so it replaces them.
-        let untouched =
-            untouched.filter(|task| !matches!(task.fitness(), Fitness::Unhealthy | Fitness::Unreachable));
+        let untouched = untouched.filter(|task| !task.fitness().is_down());
         for id in untouched.map(|task| task.id.clone()).collect::<Vec<_>>() {
             if let Some(task) = self.tasks.get_mut(&id) {
                 version.clone_into(&mut task.version);

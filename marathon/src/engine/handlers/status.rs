@@ -8,6 +8,7 @@ use crate::engine::effects::Key;
 use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::state::State;
 use crate::engine::tasks::health::Health;
+use crate::engine::tasks::kill::KillReason;
 use crate::engine::tasks::task::{Task, TaskFailure};
 use crate::mesos::{Call, Source, TaskRef, TaskState, TaskStatus};
 
@@ -41,8 +42,7 @@ impl State {
             (None, _) if self.is_task_set_aside(&status.task_id.value) => {}
             // Its launch was never stored, or Mesos has said before that it was lost.
             (None, TaskState::Staging | TaskState::Starting | TaskState::Running) => {
-                tracing::warn!("killing the unknown task {}", status.task_id.value);
-                self.effects.calls.push(Call::Kill { kill: reference() });
+                self.kill(&[reference()], KillReason::UnknownTask, "");
                 self.unknown_tasks.record(&status.task_id.value, true, self.now);
                 self.note_unknown_task(&status.task_id.value);
             }
@@ -72,6 +72,7 @@ impl State {
         task.unreachable_since = None;
         if status.state == TaskState::Running {
             task.started_at.get_or_insert(self.now);
+            self.note_start(&task);
         }
         note_addresses(&mut task, status);
         if before != (task.started_at, task.unreachable_since, task.ip_addresses.clone()) {
@@ -117,7 +118,13 @@ impl State {
     /// Forgets a task that has ended. If it has ended by itself, the next launch is delayed, and a failure is kept to show it with the app.
     fn end_task(&mut self, mut task: Task, status: &TaskStatus) {
         self.tasks.remove(&task.id);
+        if status.state == TaskState::Finished {
+            self.note_start(&task);
+        }
         self.note_end(&task, status.state);
+        if status.state == TaskState::Killed && task.killed_at.is_none() {
+            self.record_kill_by_mesos(&task, status);
+        }
         note_addresses(&mut task, status);
         self.effects.announce_status(&task, status.state, &status.message);
         self.effects.announce(&task, status.state.into());
@@ -133,7 +140,7 @@ impl State {
             return;
         };
         // Then an offer or an agent is gone, which says nothing about the app. What an agent rejects would fail there again.
-        let is_lost = status.source == Some(Source::Master)
+        let is_lost = (status.source == Some(Source::Master) || task.started_at.is_some())
             && !matches!(
                 status.state,
                 TaskState::Error | TaskState::Failed | TaskState::Finished | TaskState::Killed
@@ -145,7 +152,7 @@ impl State {
         // The failures of an old version must not delay the one that replaces it.
         if !is_outdated(&app, &task) || !self.replaces(&app.id) {
             if !is_lost && !was_killed {
-                self.backoff.increase(&app, self.now);
+                self.backoff.increase(&app, task.staged_at, self.now);
             }
             if !task.is_inactive && task.volumes.is_empty() {
                 self.scheduled
@@ -154,21 +161,29 @@ impl State {
                     .extend(task.next_id());
             }
         }
-        match status.state {
-            TaskState::Killed if status.healthy == Some(false) && task.killed_at.is_none() => {
-                let message = format!(
-                    "Task was killed since health check failed. Reason: {}",
-                    status.message
-                );
-                self.record_failure(&task, status.state, &message);
-            }
-            TaskState::Killed | TaskState::Finished => {}
-            state => self.record_failure(&task, state, &status.message),
+        if !matches!(status.state, TaskState::Killed | TaskState::Finished) {
+            self.record_failure(&task, status.state, &status.message);
         }
     }
 
+    fn record_kill_by_mesos(&mut self, task: &Task, status: &TaskStatus) {
+        if status.healthy != Some(false) {
+            return self.record_kill(task, KillReason::Mesos, &status.message);
+        }
+        self.record_kill(task, KillReason::MesosHealthCheck, &status.message);
+        if self.apps.contains_key(&task.app) {
+            self.record_health_failure(task, &status.message);
+        }
+    }
+
+    /// Keeps that a task was killed as unhealthy, in the original's words.
+    pub(super) fn record_health_failure(&mut self, task: &Task, cause: &str) {
+        let message = format!("Task was killed since health check failed. Reason: {cause}");
+        self.record_failure(task, TaskState::Killed, &message);
+    }
+
     /// Keeps how a task failed, to show it with the app.
-    pub(in crate::engine) fn record_failure(&mut self, task: &Task, state: TaskState, message: &str) {
+    fn record_failure(&mut self, task: &Task, state: TaskState, message: &str) {
         let failure = TaskFailure {
             app_id: task.app.clone(),
             task_id: task.id.clone(),

@@ -9,6 +9,7 @@ use crate::engine::scheduling::plan::is_outdated;
 use crate::engine::scheduling::spread::Spread;
 use crate::engine::scheduling::victims;
 use crate::engine::state::State;
+use crate::engine::tasks::kill::KillReason;
 use crate::engine::tasks::task::Task;
 
 impl State {
@@ -93,7 +94,7 @@ impl State {
             .first()
             .map(|victim| victim.id.clone())
         {
-            self.kill_task(&victim);
+            self.kill_known(&[victim], KillReason::Constraint);
         }
     }
 }

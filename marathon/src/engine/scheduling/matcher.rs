@@ -2,6 +2,7 @@
 
 use mesoscloud_marathon_api::app::{ANY_ROLE, App};
 use mesoscloud_marathon_api::definition::{DiskKind, PersistentVolume};
+use mesoscloud_marathon_api::validate::{AcceptedResources, Policy};
 use rand::rngs::StdRng;
 
 use super::disks::{Disks, size_of};
@@ -9,10 +10,14 @@ use super::pool::{Pool, SCALARS};
 use super::queue::{Reason, Reasons};
 use crate::mesos::{Amount, Offer, Owner, Portion, Resource};
 
-const SHORTAGES: [Reason; SCALARS.len()] = [
+/// The amounts of the [`SCALARS`], and the number of ports.
+pub type Quantities = [u64; SCALARS.len() + 1];
+
+const SHORTAGES: [Reason; SCALARS.len() + 1] = [
     Reason::InsufficientCpus,
     Reason::InsufficientMemory,
     Reason::InsufficientDisk,
+    Reason::InsufficientPorts,
 ];
 /// Where the root disk is among the [`SCALARS`].
 const DISK: usize = 2;
@@ -33,15 +38,21 @@ pub struct Demand<'a> {
 }
 
 impl<'a> Demand<'a> {
-    pub fn of(app: &'a App) -> Self {
+    pub fn of(app: &'a App, policy: &Policy) -> Self {
         let ports = app.host_ports();
         let (mut fixed_ports, any): (Vec<u16>, Vec<u16>) = ports.iter().partition(|port| **port != 0);
         fixed_ports.sort_unstable();
         fixed_ports.dedup();
-        let accepts = |role: &str| {
-            let accepted = app.accepted_resource_roles.as_ref();
-            // Earlier releases stored empty lists.
-            accepted.is_none_or(|roles| roles.is_empty() || roles.iter().any(|it| it == role))
+        // Earlier releases stored empty lists.
+        let accepted = app
+            .accepted_resource_roles
+            .as_ref()
+            .filter(|roles| !roles.is_empty());
+        let accepts = |role: &str| match (accepted, policy.default_resources) {
+            (Some(roles), _) => roles.iter().any(|it| it == role),
+            (None, AcceptedResources::Any) => true,
+            (None, AcceptedResources::Unreserved) => role == ANY_ROLE,
+            (None, AcceptedResources::Reserved) => role == app.role,
         };
         Self {
             amounts: [app.cpus, app.mem, app.disk].map(Amount::from),
@@ -57,14 +68,56 @@ impl<'a> Demand<'a> {
     }
 
     /// What a new instance needs: the resources of its task, and the space for its persistent volumes.
-    pub fn of_instance(app: &'a App) -> Self {
+    pub fn of_instance(app: &'a App, policy: &Policy) -> Self {
         let volumes: Vec<_> = app.persistent_volumes().map(|(_, volume)| volume).collect();
         let on_root = volumes.iter().filter(|volume| volume.kind == DiskKind::Root);
         Self {
             volume_space: Amount(on_root.map(|volume| size_of(volume).0).sum()),
             volumes,
-            ..Self::of(app)
+            ..Self::of(app, policy)
         }
+    }
+
+    pub fn quantities(&self) -> Quantities {
+        let [cpus, mem, disk] = self.amounts.map(|amount| amount.0);
+        [
+            cpus,
+            mem,
+            disk.saturating_add(self.volume_space.0),
+            self.port_count as u64,
+        ]
+    }
+
+    pub fn fixed_ports(&self) -> &[u16] {
+        &self.fixed_ports
+    }
+
+    /// Whether it accepts unreserved resources, and reserved ones.
+    pub fn accepted_kinds(&self) -> (bool, bool) {
+        (self.accepts_unreserved, self.accepts_reserved)
+    }
+
+    /// What these pools lack.
+    fn shortages<'p>(&self, pools: impl Iterator<Item = &'p Pool> + Clone) -> Reasons {
+        let mut reasons = Reasons::default();
+        for ((wanted, free), reason) in self
+            .quantities()
+            .into_iter()
+            .zip(sum(pools.clone()))
+            .zip(SHORTAGES)
+        {
+            if wanted > free {
+                reasons.insert(reason);
+            }
+        }
+        if !self
+            .fixed_ports
+            .iter()
+            .all(|port| pools.clone().any(|pool| pool.has_port(*port)))
+        {
+            reasons.insert(Reason::InsufficientPorts);
+        }
+        reasons
     }
 
     fn accepts(&self, pool: &Pool) -> bool {
@@ -73,6 +126,14 @@ impl<'a> Demand<'a> {
             None => self.accepts_unreserved,
         }
     }
+}
+
+fn sum<'a>(pools: impl Iterator<Item = &'a Pool>) -> Quantities {
+    pools.fold(Quantities::default(), |sum, pool| {
+        let [cpus, mem, disk] = pool.amounts.map(|amount| amount.0);
+        let own = [cpus, mem, disk, pool.port_count as u64];
+        std::array::from_fn(|index| sum[index].saturating_add(own[index]))
+    })
 }
 
 /// What a task is given.
@@ -103,28 +164,39 @@ impl Supply {
         self.pools.iter().any(|pool| demand.accepts(pool))
     }
 
+    fn pools_for<'a>(&'a self, demand: &'a Demand<'_>) -> impl Iterator<Item = &'a Pool> + Clone {
+        self.pools.iter().filter(|pool| demand.accepts(pool))
+    }
+
+    /// How much it has of the resources that a task accepts.
+    pub fn quantities(&self, demand: &Demand<'_>) -> Quantities {
+        sum(self.pools_for(demand))
+    }
+
+    /// The first and the last port of each range that a task accepts.
+    pub fn port_ranges<'a>(&'a self, demand: &'a Demand<'_>) -> impl Iterator<Item = (u16, u16)> {
+        self.pools_for(demand).flat_map(|pool| pool.ports.iter().copied())
+    }
+
     /// What is missing for a task.
     pub fn lacks(&self, demand: &Demand<'_>) -> Reasons {
-        let pools = || self.pools.iter().filter(|pool| demand.accepts(pool));
-        let mut reasons = Reasons::default();
-        for (index, (wanted, reason)) in demand.amounts.iter().zip(SHORTAGES).enumerate() {
-            let wanted = wanted
-                .0
-                .saturating_add(if index == DISK { demand.volume_space.0 } else { 0 });
-            if wanted > pools().fold(0, |sum: u64, pool| sum.saturating_add(pool.amounts[index].0)) {
-                reasons.insert(reason);
-            }
-        }
+        let mut reasons = demand.shortages(self.pools_for(demand));
         if !self.disks.fit(&demand.volumes) {
             reasons.insert(Reason::InsufficientDisk);
         }
-        let is_free = |port: &u16| pools().any(|pool| pool.has_port(*port));
-        if demand.port_count > pools().map(|pool| pool.port_count).sum()
-            || !demand.fixed_ports.iter().all(is_free)
-        {
-            reasons.insert(Reason::InsufficientPorts);
-        }
         reasons
+    }
+
+    /// Whether a task would fit if tasks with these demands and host ports had ended.
+    pub fn fits_with<'a>(
+        &self,
+        demand: &Demand<'_>,
+        tasks: impl Iterator<Item = (&'a Demand<'a>, &'a [u16])>,
+    ) -> bool {
+        let freed = Pool::freed(tasks.map(|(demand, ports)| (demand.amounts, ports)));
+        demand
+            .shortages(self.pools_for(demand).chain([&freed]))
+            .is_empty()
     }
 
     /// Takes what a task needs, of which nothing is missing.
@@ -233,7 +305,7 @@ mod tests {
             ((0, 2), app(0.001, 0.0, &[0]), 2, vec![InsufficientPorts]),
         ] {
             let (mut supply, mut random) = (supply(ports.0, ports.1), StdRng::seed_from_u64(1));
-            let demand = Demand::of(&app);
+            let demand = Demand::of(&app, &Policy::default());
             let (mut count, mut given) = (0, Vec::new());
             while supply.lacks(&demand).is_empty() {
                 given.extend(supply.take(&demand, &mut random).ports);
@@ -252,6 +324,7 @@ mod tests {
 
     #[test]
     fn reserved_resources_are_used_first_by_the_apps_that_accept_them() {
+        use AcceptedResources::{Any, Reserved, Unreserved};
         let cpus = |value: f64, role: &str| json!({"name": "cpus", "scalar": {"value": value}, "role": role});
         let mut of_instance = cpus(8.0, "prod");
         of_instance["reservation"] =
@@ -259,18 +332,24 @@ mod tests {
         let resources = [cpus(1.0, "*"), cpus(0.5, "prod"), of_instance];
         let offer = json!({"id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "a", "resources": resources});
         let offer = serde_json::from_value(offer).unwrap();
-        for (accepted, cpus, expected) in [
-            (json!(null), 0.2, json!([["prod", 0.2]])),
-            (json!(null), 1.5, json!([["prod", 0.5], [null, 1.0]])),
-            (json!(null), 1.6, json!(null)),
-            (json!(["*"]), 0.2, json!([[null, 0.2]])),
-            (json!(["*"]), 1.1, json!(null)),
-            (json!(["prod"]), 0.5, json!([["prod", 0.5]])),
-            (json!(["prod"]), 0.6, json!(null)),
+        for (accepted, default_resources, cpus, expected) in [
+            (json!(null), Any, 0.2, json!([["prod", 0.2]])),
+            (json!(null), Any, 1.5, json!([["prod", 0.5], [null, 1.0]])),
+            (json!(null), Any, 1.6, json!(null)),
+            (json!(null), Unreserved, 0.2, json!([[null, 0.2]])),
+            (json!(null), Reserved, 0.6, json!(null)),
+            (json!(["*"]), Reserved, 0.2, json!([[null, 0.2]])),
+            (json!(["*"]), Any, 1.1, json!(null)),
+            (json!(["prod"]), Unreserved, 0.5, json!([["prod", 0.5]])),
+            (json!(["prod"]), Any, 0.6, json!(null)),
         ] {
             let app = json!({"cpus": cpus, "mem": 0, "role": "prod", "acceptedResourceRoles": accepted});
             let app = serde_json::from_value(app).unwrap();
-            let (mut supply, demand) = (Supply::of(&offer), Demand::of(&app));
+            let policy = Policy {
+                default_resources,
+                ..Policy::default()
+            };
+            let (mut supply, demand) = (Supply::of(&offer), Demand::of(&app, &policy));
             let taken = supply.lacks(&demand).is_empty().then(|| {
                 let share = supply.take(&demand, &mut StdRng::seed_from_u64(1));
                 let portions = share.resources.iter().map(|it| json!(it));
@@ -288,7 +367,10 @@ mod tests {
             mem: 0.0,
             ..app(0.1, 0.0001, &[53, 53])
         };
-        let share = supply(53, 53).take(&Demand::of(&app), &mut StdRng::seed_from_u64(1));
+        let share = supply(53, 53).take(
+            &Demand::of(&app, &Policy::default()),
+            &mut StdRng::seed_from_u64(1),
+        );
         let expected = json!([
             {"name": "cpus", "type": "SCALAR", "scalar": {"value": 0.1}},
             {"name": "ports", "type": "RANGES", "ranges": {"range": [{"begin": 53, "end": 53}]}},

@@ -11,8 +11,10 @@ use crate::engine::tasks::task::{Fitness, Task};
 /// What must be done for one app now.
 #[derive(Debug, Default, PartialEq)]
 pub struct TaskPlan {
-    /// Ids of the tasks to kill.
-    pub kill: Vec<String>,
+    /// Ids of the tasks to kill because they are outdated, or their app was deleted.
+    pub replace: Vec<String>,
+    /// Ids of the tasks to kill because the app has too many.
+    pub surplus: Vec<String>,
     /// How many tasks may be launched now.
     pub launch: usize,
 }
@@ -23,8 +25,6 @@ pub enum Outdated {
     /// They stay, because the upgrade was cancelled.
     Keep,
     Replace,
-    /// New tasks have found no room for a long time, so those that serve nobody give up theirs.
-    MakeRoom,
 }
 
 /// Whether a task was launched before the app's configuration was last changed.
@@ -57,16 +57,7 @@ pub fn plan_tasks(app: &App, tasks: &[&Task], outdated: Outdated) -> TaskPlan {
         .filter(|task| task.fitness() == Fitness::Ready)
         .collect();
     // The fittest are kept, so a healthy task goes only if the minimum is reached by healthy ones.
-    let mut keep = minimum.saturating_sub(ready.len());
-    if outdated == Outdated::MakeRoom {
-        keep = keep.min(
-            not_killed(&old)
-                .filter(|task| task.fitness() >= Fitness::Unknown)
-                .count(),
-        );
-    }
-    let mut kill = surplus(app, &old, &ready, keep);
-    kill.extend(surplus(app, &new, &[], instances));
+    let keep = minimum.saturating_sub(ready.len());
     let missing = instances.saturating_sub(new.len());
     let room = if old.is_empty() {
         missing
@@ -74,7 +65,8 @@ pub fn plan_tasks(app: &App, tasks: &[&Task], outdated: Outdated) -> TaskPlan {
         maximum.saturating_sub(tasks.len())
     };
     TaskPlan {
-        kill,
+        replace: surplus(app, &old, &ready, keep),
+        surplus: surplus(app, &new, &[], instances),
         launch: missing.min(room),
     }
 }
@@ -84,8 +76,8 @@ pub fn plan_tasks(app: &App, tasks: &[&Task], outdated: Outdated) -> TaskPlan {
 pub fn keep_tasks(before: Option<&App>, app: &App, tasks: &[&Task]) -> TaskPlan {
     let wanted = before.map_or(0, |before| before.instances.min(app.instances));
     TaskPlan {
-        kill: Vec::new(),
         launch: usize::try_from(wanted).unwrap_or(0).saturating_sub(tasks.len()),
+        ..TaskPlan::default()
     }
 }
 
@@ -93,14 +85,18 @@ pub fn keep_tasks(before: Option<&App>, app: &App, tasks: &[&Task]) -> TaskPlan 
 pub fn postpone_upgrade(app: &App, tasks: &[&Task]) -> Option<TaskPlan> {
     let new = tasks.iter().filter(|task| !is_outdated(app, task)).count();
     let launch = usize::try_from(app.instances).unwrap_or(0).saturating_sub(new);
-    let kill = Vec::new();
-    (launch > 0 && new < tasks.len()).then_some(TaskPlan { kill, launch })
+    (launch > 0 && new < tasks.len()).then(|| TaskPlan {
+        launch,
+        ..TaskPlan::default()
+    })
 }
 
 /// The plan for an app that was deleted.
 pub fn end_tasks(tasks: &[&Task]) -> TaskPlan {
-    let kill = not_killed(tasks).map(|task| task.id.clone()).collect();
-    TaskPlan { kill, launch: 0 }
+    TaskPlan {
+        replace: not_killed(tasks).map(|task| task.id.clone()).collect(),
+        ..TaskPlan::default()
+    }
 }
 
 fn not_killed<'a>(tasks: &[&'a Task]) -> impl Iterator<Item = &'a Task> {
@@ -127,8 +123,7 @@ pub fn is_settled(app: &App, tasks: &[&Task], replaces: bool) -> bool {
         _ if task.killed_at.is_some() => false,
         _ if is_outdated(app, task) => !replaces,
         Fitness::Ready => true,
-        Fitness::Unhealthy | Fitness::Unreachable => task.version < app.version,
-        _ => false,
+        fitness => fitness.is_down() && task.version < app.version,
     };
     i32::try_from(tasks.len()) == Ok(app.instances) && tasks.iter().all(is_done)
 }
@@ -143,17 +138,17 @@ mod tests {
     const CHANGE: &str = "2016-04-02T12:00:00.000Z";
 
     /// Tasks from the oldest to the youngest. A name begins with `o` (old) or `n` (new), and then has its rack. It ends with `-` if the task
-    /// is unhealthy, with `.` if it is staging, with `?` if its health is unknown, and with `x` if it was killed.
+    /// is unhealthy, with `!` if it has served and fails now, with `.` if it is staging, with `?` if its health is unknown, and with `x` if it was killed.
     fn tasks(names: &str) -> Vec<Task> {
         let task = |(index, name): (usize, &str)| {
             let verdict = match name.chars().last() {
-                Some('-') => "Failing",
+                Some('-' | '!') => "Failing",
                 Some('?') => "Unknown",
                 _ => "Alive",
             };
             let task = json!({
                 "id": name, "version": if name.starts_with('o') { BEFORE } else { CHANGE }, "slave": "S0", "host": "h",
-                "attributes": {"rack": &name[1..2]}, "ports": [], "checks": [{}], "health": [{"verdict": verdict}],
+                "attributes": {"rack": &name[1..2]}, "ports": [], "checks": [{}], "health": [{"verdict": verdict, "failing_since": name.ends_with('!').then_some(CHANGE)}],
                 "staged_at": format!("2016-04-03T12:00:{index:02}Z"), "started_at": (!name.ends_with('.')).then_some(CHANGE),
                 "killed_at": name.ends_with('x').then_some(CHANGE),
             });
@@ -173,7 +168,7 @@ mod tests {
     fn plan(app: &App, names: &str, outdated: Outdated) -> (String, usize) {
         let tasks = tasks(names);
         let plan = plan_tasks(app, &tasks.iter().collect::<Vec<_>>(), outdated);
-        (plan.kill.join(" "), plan.launch)
+        ([plan.replace, plan.surplus].concat().join(" "), plan.launch)
     }
 
     #[test]
@@ -211,11 +206,12 @@ mod tests {
     }
 
     #[test]
-    fn only_tasks_that_serve_nobody_make_room() {
-        let app = app(3, (1.0, 1.0), json!({}));
-        assert_eq!(plan(&app, "oa- ob oc.", Outdated::Replace).0, "");
-        assert_eq!(plan(&app, "oa- ob oc.", Outdated::MakeRoom).0, "oc. oa-");
-        assert_eq!(plan(&app, "oa- ob oc.", Outdated::Keep), (String::new(), 0));
+    fn a_failed_check_does_not_make_a_task_as_useless_as_one_that_has_never_served() {
+        let app = app(2, (1.0, 1.0), json!({"killSelection": "OLDEST_FIRST"}));
+        assert_eq!(plan(&app, "oa! ob! oc- od.", Outdated::Replace).0, "od. oc-");
+        assert_eq!(plan(&app, "oa! ob oc", Outdated::Replace).0, "oa!");
+        assert_eq!(plan(&app, "oa! ob!", Outdated::Replace), (String::new(), 2));
+        assert_eq!(plan(&app, "oa! ob!", Outdated::Keep), (String::new(), 0));
     }
 
     #[test]

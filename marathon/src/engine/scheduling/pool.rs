@@ -8,13 +8,14 @@ use crate::mesos::{Amount, Owner, Resource};
 /// The names of the resources that tasks need amounts of.
 pub const SCALARS: [&str; 3] = ["cpus", "mem", "disk"];
 
+#[derive(Default)]
 pub struct Pool {
     pub owner: Owner,
     /// Whether it is reserved for one instance.
     pub is_of_instance: bool,
     pub amounts: [Amount; SCALARS.len()],
     /// The first and the last port of each range.
-    ports: Vec<(u16, u16)>,
+    pub ports: Vec<(u16, u16)>,
     pub port_count: usize,
 }
 
@@ -31,9 +32,7 @@ impl Pool {
                     pools.push(Self {
                         owner,
                         is_of_instance: resource.instance().is_some(),
-                        amounts: Default::default(),
-                        ports: Vec::new(),
-                        port_count: 0,
+                        ..Self::default()
                     });
                     pools.len() - 1
                 });
@@ -41,6 +40,21 @@ impl Pool {
         }
         pools.sort_by_key(|pool| pool.owner.role.is_none());
         pools
+    }
+
+    /// The resources that tasks would give back: the amounts and the ports of each.
+    pub fn freed<'a>(tasks: impl Iterator<Item = ([Amount; SCALARS.len()], &'a [u16])>) -> Self {
+        let mut pool = Self::default();
+        for (amounts, ports) in tasks {
+            for (sum, amount) in pool.amounts.iter_mut().zip(amounts) {
+                sum.0 = sum.0.saturating_add(amount.0);
+            }
+            pool.ports.extend(ports.iter().map(|port| (*port, *port)));
+        }
+        pool.ports.sort_unstable();
+        pool.ports.dedup();
+        pool.port_count = pool.ports.len();
+        pool
     }
 
     fn add(&mut self, resource: &Resource) {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use mesoscloud_marathon_api::time::Timestamp;
 use serde::Serialize;
@@ -11,7 +10,7 @@ use serde_json::{Value, json};
 use crate::mesos::{Offer, Range};
 
 /// Of how many agents the last offer is remembered for each app. There may be thousands of both.
-const MAX_REFUSED: usize = 100;
+pub const MAX_REFUSED: usize = 100;
 
 /// Why an offer is not used, in the order in which that is decided. The names are the original's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,8 +77,6 @@ struct Attempt {
     unused: usize,
     last_used: Option<Timestamp>,
     last_unused: Option<Timestamp>,
-    /// The first unused offer since the last used one.
-    starved_since: Option<Timestamp>,
     summary: Summary,
     /// The last offer of each agent, if it did not fit, for the first [`MAX_REFUSED`], in the order of their ids.
     /// All apps for which it was looked at share it.
@@ -113,12 +110,6 @@ impl Queue {
         }
     }
 
-    /// How long an app has been declining offers without using one.
-    pub fn starved_for(&self, app: &str, now: Timestamp) -> Duration {
-        let since = self.0.get(app).and_then(|attempt| attempt.starved_since);
-        since.map_or(Duration::ZERO, |since| now.since(since))
-    }
-
     /// What an app's entry in `/v2/queue` says of offers.
     pub fn to_json(&self, app: &str, has_offers: bool) -> Value {
         let attempt = self.0.get(app);
@@ -135,7 +126,6 @@ impl Attempt {
             last_used: None,
             last_unused: None,
             summary: Summary::default(),
-            starved_since: None,
             refused: Vec::new(),
         }
     }
@@ -147,7 +137,7 @@ impl Attempt {
             .refused
             .binary_search_by(|(other, ..)| other.agent_id.value.cmp(&offer.agent_id.value));
         if reasons.is_empty() {
-            (self.last_used, self.starved_since) = (Some(now), None);
+            self.last_used = Some(now);
             if let Ok(index) = known {
                 self.refused.remove(index);
             }
@@ -155,7 +145,6 @@ impl Attempt {
         }
         self.unused += 1;
         self.last_unused = Some(now);
-        self.starved_since.get_or_insert(now);
         match known {
             Ok(index) => self.refused[index] = (Arc::clone(offer), reasons, now),
             Err(index) if self.refused.len() < MAX_REFUSED => {

@@ -13,6 +13,7 @@ use super::downgrade::GUARD;
 use crate::engine::apps::deployment::Deployment;
 use crate::engine::apps::tree::Group;
 use crate::engine::effects::Key;
+use crate::engine::scheduling::guarantees::Kills;
 use crate::engine::state::State;
 use crate::engine::tasks::reservation::Reservation;
 use crate::engine::tasks::task::{Task, TaskFailure};
@@ -24,6 +25,13 @@ pub type Change = (String, Option<Vec<u8>>);
 struct AppRecord {
     app: Shared<App>,
     is_halted: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    fallback: Option<Fallback>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Fallback {
+    app: Option<Shared<App>>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -43,6 +51,8 @@ struct TasksRecord<T> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     reservations: Vec<Reservation>,
     failure: Option<TaskFailure>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    kills: Option<Kills>,
 }
 
 impl State {
@@ -58,7 +68,12 @@ impl State {
             Key::App(id) => self.apps.get(id).map(|app| {
                 let app = app.clone();
                 let is_halted = self.halted.contains(id);
-                encode(&AppRecord { app, is_halted })
+                let fallback = self.fallbacks.get(id).map(|app| Fallback { app: app.clone() });
+                encode(&AppRecord {
+                    app,
+                    is_halted,
+                    fallback,
+                })
             }),
             Key::Group(id) => self.groups.get(id).map(|group| {
                 let (id, group) = (id.clone(), group.clone());
@@ -69,7 +84,9 @@ impl State {
                 let (tasks, failure) = (self.tasks_of(id), self.failures.get(id).cloned());
                 let app = id.clone();
                 let reservations: Vec<Reservation> = self.reservations.of(id).cloned().collect();
-                let is_empty = tasks.is_empty() && reservations.is_empty() && failure.is_none();
+                let kills = self.kills.get(id).cloned();
+                let is_empty =
+                    tasks.is_empty() && reservations.is_empty() && failure.is_none() && kills.is_none();
                 let checks = tasks.iter().filter(|task| !task.checks.is_empty());
                 let checks = checks
                     .map(|task| (task.version.clone(), task.checks.clone()))
@@ -81,6 +98,7 @@ impl State {
                         tasks,
                         reservations,
                         failure,
+                        kills,
                     })
                 })
             }
@@ -101,11 +119,16 @@ impl State {
         match key {
             Key::Framework => self.framework = Some(decode(record)?),
             Key::App(_) => {
-                let AppRecord { app, is_halted } = decode(record)?;
+                let AppRecord {
+                    app,
+                    is_halted,
+                    fallback,
+                } = decode(record)?;
                 belongs_to(Key::App(app.id.clone()))?;
                 if is_halted {
                     self.halted.insert(app.id.clone());
                 }
+                self.fallbacks.extend(fallback.map(|it| (app.id.clone(), it.app)));
                 self.service_ports.add(&app);
                 self.apps.insert(app.id.clone(), app);
             }
@@ -128,6 +151,7 @@ impl State {
                 for reservation in record.reservations {
                     self.reservations.insert(reservation);
                 }
+                self.kills.extend(record.kills.map(|it| (record.app.clone(), it)));
                 if let Some(failure) = record.failure {
                     self.failures.insert(record.app, failure);
                 }

@@ -47,6 +47,8 @@ impl State {
                 Key::App(id) | Key::Tasks(id) => {
                     self.apps.remove(&id);
                     self.failures.remove(&id);
+                    self.kills.remove(&id);
+                    self.fallbacks.remove(&id);
                     self.reservations.remove_app(&id);
                     let tasks: Vec<String> = self.tasks.of(&id).map(|task| task.id.clone()).collect();
                     for task in tasks {
@@ -60,6 +62,7 @@ impl State {
                 _ => {}
             }
         }
+        self.infer_fallbacks();
     }
 
     /// The ids of all apps, including those that are set aside.

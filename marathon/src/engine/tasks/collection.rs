@@ -34,6 +34,11 @@ impl Tasks {
         self.by_app.get(app).map_or(0, BTreeMap::len)
     }
 
+    /// Whether an agent has tasks.
+    pub fn has_agent(&self, agent: &str) -> bool {
+        self.agents.contains_key(agent)
+    }
+
     /// The ids of the apps that have tasks.
     pub fn apps(&self) -> impl Iterator<Item = &String> {
         self.by_app.keys()

@@ -43,6 +43,9 @@ pub struct Health {
     verdict: Verdict,
     #[serde(flatten)]
     history: History,
+    /// Since when it fails, if it has succeeded before, or may have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    failing_since: Option<Timestamp>,
     /// Failures since the last success, or since the last subscription to a master.
     #[serde(skip)]
     consecutive_failures: u32,
@@ -73,6 +76,8 @@ struct Schedule {
     counted_at: Option<Timestamp>,
     /// When the master last reported the task as running after a failure.
     confirmed_at: Option<Timestamp>,
+    /// Whether the task's kill only waits for another failure.
+    is_urgent: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -142,6 +147,18 @@ impl Health {
         self.verdict
     }
 
+    /// Whether it is certain that the check has never succeeded.
+    pub fn has_never_passed(&self) -> bool {
+        self.verdict <= Verdict::Pending
+            && self.failing_since.is_none()
+            && self.history.first_success.is_none()
+    }
+
+    /// Since when the check fails, if it does. Earlier releases have not stored the time.
+    pub fn failing_since(&self) -> Option<Timestamp> {
+        (self.verdict == Verdict::Failing).then(|| self.failing_since.unwrap_or(Timestamp::EPOCH))
+    }
+
     /// The results, if there are any.
     pub fn view(&self, instance: &str) -> Option<HealthView<'_>> {
         Some(HealthView {
@@ -170,7 +187,9 @@ impl Health {
         let is_due = match self.schedule.phase {
             Phase::BeforeFirst => now >= at,
             Phase::UnderWay => false,
-            Phase::Done if self.history.first_success.is_none() => now >= at + short,
+            Phase::Done if self.history.first_success.is_none() || self.schedule.is_urgent => {
+                now >= at + short
+            }
             Phase::Done => now >= at + interval,
         };
         if is_due {
@@ -201,7 +220,17 @@ impl Health {
     /// Counts failures anew, because those so far may have been Marathon's own.
     pub(in crate::engine) fn forget_failures(&mut self) {
         self.consecutive_failures = 0;
-        self.schedule.confirmed_at = None;
+        (self.schedule.confirmed_at, self.schedule.is_urgent) = (None, false);
+    }
+
+    /// Sets whether the check is repeated sooner than its interval says.
+    pub(in crate::engine) fn set_urgent(&mut self, is_urgent: bool) {
+        self.schedule.is_urgent = is_urgent;
+    }
+
+    /// The cause of its failures may be over, so only a check that begins from now on can end the task.
+    pub(in crate::engine) fn reconsider(&mut self) {
+        self.schedule.is_urgent = self.schedule.confirmed_at.take().is_some();
     }
 
     /// Records one result. `started` is when the task began to run.
@@ -213,7 +242,7 @@ impl Health {
         now: Timestamp,
     ) -> Consequence {
         let Err(cause) = result else {
-            self.verdict = Verdict::Alive;
+            (self.verdict, self.failing_since) = (Verdict::Alive, None);
             self.history.first_success.get_or_insert(now);
             self.history.last_success = Some(now);
             self.forget_failures();
@@ -224,25 +253,29 @@ impl Health {
             self.verdict = Verdict::InGracePeriod;
             return Consequence::None;
         }
+        if self.verdict >= Verdict::Unknown {
+            self.failing_since = Some(now);
+        }
         self.verdict = Verdict::Failing;
         self.history.last_failure = Some(now);
         self.history.last_failure_cause =
             Some(cause[..cause.floor_char_boundary(MAX_CAUSE_BYTES)].to_owned());
         let began = self.schedule.at.unwrap_or(now);
         let is_own = check.is_made_by_marathon();
+        let max = check.max_consecutive_failures;
         // The frequent checks of a starting task must not end it sooner than its interval says.
-        if is_own
-            && self
-                .schedule
-                .counted_at
-                .is_some_and(|at| began < at + interval(check))
-        {
+        let is_early = self
+            .schedule
+            .counted_at
+            .is_some_and(|at| began < at + interval(check));
+        if !is_own || !is_early {
+            self.schedule.counted_at = Some(began);
+            self.consecutive_failures = self.consecutive_failures.saturating_add(1);
+        } else if max == 0 || self.consecutive_failures <= max {
             return Consequence::None;
         }
-        self.schedule.counted_at = Some(began);
-        self.consecutive_failures = self.consecutive_failures.saturating_add(1);
         // As in the original, a task is killed when *more* than the maximum fail.
-        let (max, failures) = (check.max_consecutive_failures, self.consecutive_failures);
+        let failures = self.consecutive_failures;
         let is_confirmed = !is_own || self.schedule.confirmed_at.is_some_and(|at| at < began);
         if max == 0 || failures < max {
             self.schedule.confirmed_at = None;

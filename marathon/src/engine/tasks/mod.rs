@@ -2,6 +2,7 @@
 
 pub(super) mod collection;
 pub mod health;
+pub mod kill;
 pub mod place;
 pub mod ports;
 pub mod probe;

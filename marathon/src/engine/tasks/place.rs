@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::mesos::{Attribute, Offer};
 
+pub const REGION: &str = "@region";
+pub const ZONE: &str = "@zone";
+
 /// An agent's attributes, with `hostname`, `@hostname`, `@region` and `@zone`.
 pub type Place = BTreeMap<String, String>;
 
@@ -20,7 +23,7 @@ pub fn of_agent(hostname: &str, attributes: &[Attribute], domain: Option<(&str, 
         .collect();
     let mut own = vec![("hostname", hostname), ("@hostname", hostname)];
     if let Some((region, zone)) = domain {
-        own.extend([("@region", region), ("@zone", zone)]);
+        own.extend([(REGION, region), (ZONE, zone)]);
     }
     place.extend(
         own.into_iter()

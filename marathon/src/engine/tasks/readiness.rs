@@ -1,4 +1,4 @@
-//! The readiness check of one task. A deployment waits for it; afterwards it is not made any more (`ReadinessBehavior.scala`).
+//! The readiness check of one task. It is made until it succeeds, and a deployment waits for that (`ReadinessBehavior.scala`).
 
 use std::time::Duration;
 
@@ -66,6 +66,11 @@ pub fn checked_port(app: &App) -> Option<usize> {
 }
 
 impl Readiness {
+    /// Whether this leader has found the task unready.
+    pub fn has_result(&self) -> bool {
+        self.has_result
+    }
+
     /// Begins a check if one is due.
     pub(in crate::engine) fn begin_if_due(&mut self, check: &ReadinessCheck, now: Timestamp) -> bool {
         let interval = Duration::from_secs(check.interval_seconds.max(1));

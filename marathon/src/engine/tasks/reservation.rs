@@ -11,7 +11,7 @@ use mesoscloud_marathon_api::time::Timestamp;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::place::Place;
+use super::place::{Place, REGION, ZONE};
 use super::task::{Task, TaskView};
 use super::volume::VolumeId;
 use crate::mesos::TaskState;
@@ -104,6 +104,15 @@ pub struct Reservation {
     /// Whether it was found without a record, and no task has been launched on it since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_adopted: bool,
+    /// Whether Marathon has made it, and has never heard that a task has started on it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unused: bool,
+    /// Whether this leader has made it. What a stored record says about data may be from a backup, and out of date.
+    #[serde(skip)]
+    pub is_made_here: bool,
+    /// Since when its agent has been offered without its volumes.
+    #[serde(skip)]
+    pub absent_since: Option<Timestamp>,
 }
 
 impl Reservation {
@@ -126,6 +135,9 @@ impl Reservation {
             created_at: task.started_at.unwrap_or(now),
             suspended_at: None,
             is_adopted: false,
+            is_unused: false,
+            is_made_here: false,
+            absent_since: None,
         })
     }
 
@@ -144,6 +156,9 @@ impl Reservation {
             created_at: now,
             suspended_at: Some(Timestamp::EPOCH),
             is_adopted: true,
+            is_unused: false,
+            is_made_here: false,
+            absent_since: None,
         }
     }
 
@@ -184,6 +199,8 @@ impl Reservation {
             state: self.state,
             local_volumes: self.volumes.iter().map(|it| it.view(&self.key.app)).collect(),
             role: &self.role,
+            region: self.attributes.get(REGION),
+            zone: self.attributes.get(ZONE),
             ..TaskView::default()
         }
     }

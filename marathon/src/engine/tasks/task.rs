@@ -13,7 +13,7 @@ use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
 use super::health::{Health, HealthView, Verdict};
-use super::place::Place;
+use super::place::{Place, REGION, ZONE};
 use super::ports::Endpoint;
 use super::readiness::Readiness;
 use super::reservation::InstanceKey;
@@ -88,15 +88,29 @@ pub struct Task {
 pub enum Fitness {
     Unreachable,
     Staging,
+    /// It fails a health check, and has never served.
     Unhealthy,
     /// It runs, but has not passed its health checks yet.
     Starting,
-    /// It may be healthy.
-    Unknown,
     /// It is healthy, but has not passed its readiness check.
     Unready,
+    /// It has served, and fails a health check since this time. That may be over with the next check.
+    Failing(Timestamp),
+    /// A check has no result that would tell whether it serves.
+    Unknown,
     /// It runs, and has passed all checks that it has.
     Ready,
+}
+
+impl Fitness {
+    pub fn may_serve(self) -> bool {
+        self > Self::Unready
+    }
+
+    /// Whether it cannot be reached, or fails a health check.
+    pub fn is_down(self) -> bool {
+        matches!(self, Self::Unreachable | Self::Unhealthy | Self::Failing(_))
+    }
 }
 
 /// How a task of an app has failed last.
@@ -128,6 +142,10 @@ pub struct TaskView<'a> {
     pub service_ports: Vec<u16>,
     pub(super) local_volumes: Vec<VolumeView<'a>>,
     pub(super) role: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) region: Option<&'a String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) zone: Option<&'a String>,
     /// This and the version are left out of a task that has ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) staged_at: Option<Timestamp>,
@@ -199,20 +217,32 @@ impl Task {
         (0..self.checks.len()).map(verdict).min()
     }
 
-    /// Whether the last results of all checks were successes. `None` if there is no failure, but not all checks have a result.
+    /// Whether the last results of all checks were successes. `None` if there is no failure, but not all checks have a result, and while its
+    /// agent is unreachable.
     pub fn healthy(&self) -> Option<bool> {
-        self.verdict()?.is_alive()
+        self.verdict()
+            .filter(|_| self.unreachable_since.is_none())?
+            .is_alive()
+    }
+
+    /// Whether it is certain that the task has not started yet, or has never passed all its health checks.
+    pub fn has_never_been_healthy(&self) -> bool {
+        self.is_staging() || self.is_running() && self.health.iter().any(Health::has_never_passed)
     }
 
     pub fn fitness(&self) -> Fitness {
-        match self.verdict() {
+        match (self.verdict(), &self.readiness) {
             _ if self.unreachable_since.is_some() => Fitness::Unreachable,
             _ if self.started_at.is_none() => Fitness::Staging,
-            Some(Verdict::Failing) => Fitness::Unhealthy,
-            Some(Verdict::InGracePeriod | Verdict::Pending) => Fitness::Starting,
-            Some(Verdict::Unknown) => Fitness::Unknown,
-            Some(Verdict::Alive) | None if self.readiness.is_some() => Fitness::Unready,
-            Some(Verdict::Alive) | None => Fitness::Ready,
+            (Some(Verdict::Failing), None) if !self.has_never_been_healthy() => {
+                let since = self.health.iter().filter_map(Health::failing_since).min();
+                Fitness::Failing(since.unwrap_or(Timestamp::EPOCH))
+            }
+            (Some(Verdict::Failing), _) => Fitness::Unhealthy,
+            (Some(Verdict::InGracePeriod | Verdict::Pending), _) => Fitness::Starting,
+            (Some(Verdict::Alive) | None, None) => Fitness::Ready,
+            (Some(Verdict::Alive) | None, Some(readiness)) if readiness.has_result() => Fitness::Unready,
+            _ => Fitness::Unknown,
         }
     }
 
@@ -240,6 +270,7 @@ impl Task {
         let results = self
             .health
             .iter()
+            .filter(|_| self.unreachable_since.is_none())
             .filter_map(|health| health.view(self.instance_id()));
         // From then on, load balancers should send it no requests.
         let is_ending = self.killed_at.is_some() && self.unreachable_since.is_none();
@@ -254,6 +285,8 @@ impl Task {
             service_ports: Vec::new(),
             local_volumes: self.volumes.iter().map(|it| it.view(&self.app)).collect(),
             role: self.role.as_deref().unwrap_or(ANY_ROLE),
+            region: self.attributes.get(REGION),
+            zone: self.attributes.get(ZONE),
             staged_at: Some(self.staged_at),
             started_at: self.started_at,
             version: Some(&self.version),

@@ -26,6 +26,10 @@ impl State {
     }
 
     pub(super) fn hear_subscribed(&mut self) {
+        let roles = self.roles().into_iter();
+        self.accepted_roles = roles
+            .filter(|role| !self.refused_roles.contains_key(role))
+            .collect();
         let id = json!({"framework_id": {"value": "F"}});
         self.handle_event(typed(json!({"type": "SUBSCRIBED", "subscribed": id})));
     }

@@ -3,6 +3,8 @@
 mod changes;
 mod fixtures;
 mod grace_period;
+mod kills;
+mod replacements;
 mod round_trip;
 mod scenarios;
 mod simulation;

@@ -43,7 +43,7 @@ pub(super) fn count_calls(state: &mut State, seconds: usize, kind: &str) -> usiz
 }
 
 /// The offer of an agent with one CPU.
-fn agent(number: usize) -> Value {
+pub(super) fn agent(number: usize) -> Value {
     let amount = |name: &str, value: u32| json!({"name": name, "scalar": {"value": value}});
     let ports = json!({"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31099}]}});
     json!({
@@ -62,7 +62,7 @@ pub(super) fn offer(state: &mut State) -> Vec<Value> {
     launched.flatten().cloned().collect()
 }
 
-fn update(state: &mut State, task: &Value, kind: &str) {
+pub(super) fn update(state: &mut State, task: &Value, kind: &str) {
     let status = json!({"task_id": task["task_id"], "agent_id": {"value": "S0"}, "state": kind});
     state.hear_status(&status);
     state.settle();
@@ -247,7 +247,12 @@ pub(super) fn start(state: &mut State) -> Vec<Value> {
 }
 
 /// Lets so many seconds pass, in which every probe has this outcome and the master responds or not. Returns how many tasks are killed.
-fn probe_for(state: &mut State, seconds: usize, outcome: &Outcome, is_master_reachable: bool) -> usize {
+pub(super) fn probe_for(
+    state: &mut State,
+    seconds: usize,
+    outcome: &Outcome,
+    is_master_reachable: bool,
+) -> usize {
     let killed = |state: &State| {
         state
             .tasks
@@ -268,36 +273,11 @@ fn probe_for(state: &mut State, seconds: usize, outcome: &Outcome, is_master_rea
     killed(state) - before
 }
 
-fn response(status: u16) -> Outcome {
+pub(super) fn response(status: u16) -> Outcome {
     Outcome::Response {
         status,
         content_type: "text/plain".to_owned(),
         body: "é".repeat(10_000),
-    }
-}
-
-#[test]
-fn tasks_are_killed_as_unhealthy_only_with_the_master_at_hand_and_never_all_at_once() {
-    let check = json!([{"intervalSeconds": 1, "timeoutSeconds": 1, "maxConsecutiveFailures": 2}]);
-    let app =
-        json!([{"id": "a", "cmd": "x", "cpus": 0.01, "mem": 1, "instances": 20, "healthChecks": check}]);
-    let refused = Outcome::Failed("refused".to_owned());
-    for (outcome, is_master_reachable, expected) in [
-        (refused.clone(), false, 0),
-        (Outcome::Inconclusive, true, 0),
-        (response(302), true, 0),
-        (refused, true, 4),
-        (response(500), true, 4),
-    ] {
-        let mut state = marathon(&app);
-        start(&mut state);
-        probe_for(&mut state, 2, &response(200), true);
-        assert_eq!(
-            probe_for(&mut state, 8, &outcome, is_master_reachable),
-            expected,
-            "{outcome:?}"
-        );
-        assert_eq!(probe_for(&mut state, 8, &response(200), true), 0);
     }
 }
 
@@ -379,31 +359,11 @@ fn a_task_that_is_being_killed_says_so() {
 }
 
 #[test]
-fn a_lost_agent_delays_nothing_but_a_slow_failure_does() {
-    let app = json!([{"id": "a", "cmd": "x", "cpus": 0.01, "mem": 1, "instances": 30, "backoffSeconds": 10, "backoffFactor": 2}]);
-    for unreachable_time in [json!({"nanoseconds": 1}), Value::Null] {
-        let mut state = marathon(&app);
-        for task in start(&mut state) {
-            let status = json!({
-                "task_id": task["task_id"], "state": "TASK_LOST", "source": "SOURCE_MASTER", "unreachable_time": unreachable_time,
-            });
-            state.hear_status(&status);
-        }
-        let tasks = start(&mut state);
-        assert_eq!(tasks.len(), 30);
-        for (task, (ran, delay)) in tasks.iter().zip([(100, 10), (100, 20), (100, 40), (400, 10)]) {
-            state.now = state.now + Duration::from_secs(ran);
-            update(&mut state, task, "TASK_FAILED");
-            assert_eq!(state.backoff.delay("/a", state.now).as_secs(), delay);
-        }
-    }
-}
-
-#[test]
-fn an_agent_is_used_before_and_after_its_maintenance() {
+fn an_agent_is_used_before_its_draining_time_and_after_its_maintenance() {
     let second = 1_000_000_000_i64;
     for (start, duration, is_used) in [
-        (101 * second, None, true),
+        (111 * second, None, true),
+        (109 * second, None, false),
         (99 * second, None, false),
         (99 * second, Some(2 * second), false),
         (90 * second, Some(2 * second), true),
@@ -411,6 +371,7 @@ fn an_agent_is_used_before_and_after_its_maintenance() {
     ] {
         let mut state = marathon(&json!([{"id": "a", "cmd": "x"}]));
         state.now = state.now + Duration::from_secs(100);
+        state.rules.policy.draining_time = Duration::from_secs(10);
         let mut offered = agent(0);
         let duration = duration.map(|duration| json!({"nanoseconds": duration}));
         offered["unavailability"] = json!({"start": {"nanoseconds": start}, "duration": duration});
@@ -446,7 +407,7 @@ fn the_framework_is_forgotten_only_if_the_master_has_removed_it() {
     }
 }
 
-fn only_deployment(state: &State) -> String {
+pub(super) fn only_deployment(state: &State) -> String {
     state.deployments.iter().next().unwrap().id.clone()
 }
 
@@ -474,7 +435,7 @@ fn an_app_that_waits_for_its_turn_launches_no_definition_that_has_never_run() {
     assert_eq!(launched(&mut state), ["a"]);
     state.roll_back(&only_deployment(&state)).unwrap();
     update(&mut state, &task, "TASK_KILLED");
-    assert_eq!(launched(&mut state), [""; 0]);
+    assert_eq!(offer(&mut state).remove(0)["command"]["value"], "second");
 }
 
 #[test]

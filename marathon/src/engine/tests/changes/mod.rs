@@ -5,6 +5,7 @@ mod groups;
 mod history;
 mod residents;
 mod service_ports;
+mod volumes;
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{Marathon, app, app_with, violation};
 
 /// A group that enforces its role, with a resident app.
-fn database(size: u32, instances: u32) -> Value {
+pub(super) fn database(size: u32, instances: u32) -> Value {
     let volume = json!({"containerPath": "data", "mode": "RW", "persistent": {"size": size}});
     let fields =
         json!({"instances": instances, "ports": [], "container": {"type": "MESOS", "volumes": [volume]}});
@@ -15,7 +15,7 @@ fn database(size: u32, instances: u32) -> Value {
 }
 
 impl Marathon {
-    fn subscribed(root: &Value) -> Self {
+    pub(super) fn subscribed(root: &Value) -> Self {
         let mut marathon = Self::with(root);
         marathon.state.now = marathon.state.now + Duration::from_secs(10);
         marathon.state.hear_subscribed();
@@ -24,7 +24,7 @@ impl Marathon {
     }
 
     /// Handles an offer of Mesos, and returns the operations that follow.
-    fn offer(&mut self, resources: &Value) -> Vec<Value> {
+    pub(super) fn offer(&mut self, resources: &Value) -> Vec<Value> {
         let offer = json!({
             "id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "h", "allocation_info": {"role": "g"}, "resources": resources,
         });
@@ -37,7 +37,7 @@ impl Marathon {
     }
 
     /// Lets the app reserve resources, and returns them as Mesos would offer them.
-    fn reserve(&mut self) -> Value {
+    pub(super) fn reserve(&mut self) -> Value {
         let operations = self.offer_unreserved();
         let lists = operations.iter().filter_map(|it| {
             it["reserve"]["resources"]
@@ -47,18 +47,18 @@ impl Marathon {
         lists.flatten().cloned().collect()
     }
 
-    fn report(&mut self, task: &str, state: &str) {
+    pub(super) fn report(&mut self, task: &str, state: &str) {
         let status = json!({"task_id": {"value": task}, "state": state});
         self.state.hear_status(&status);
         self.store();
     }
 
-    fn wait(&mut self, seconds: u64) {
+    pub(super) fn wait(&mut self, seconds: u64) {
         self.state.now = self.state.now + Duration::from_secs(seconds);
         self.state.tick();
     }
 
-    fn offer_unreserved(&mut self) -> Vec<Value> {
+    pub(super) fn offer_unreserved(&mut self) -> Vec<Value> {
         self.offer(&json!(
             ["cpus", "mem", "disk"].map(|name| json!({"name": name, "scalar": {"value": 1000}}))
         ))
@@ -149,7 +149,7 @@ fn the_instance_that_is_killed_with_scale_is_the_one_that_stays_down() {
     }
 }
 
-fn launched_task(operations: &[Value]) -> String {
+pub(super) fn launched_task(operations: &[Value]) -> String {
     let id = &operations[0]["launch"]["task_infos"][0]["task_id"]["value"];
     id.as_str().unwrap().to_owned()
 }
@@ -186,6 +186,7 @@ fn after_a_restore_an_app_waits_for_the_volumes_of_a_task_that_stops_slowly() {
         let mut marathon = Marathon::subscribed(&restored);
         marathon.report(&unknown, "TASK_RUNNING");
         marathon.put("/", &database(10, 1)).unwrap();
+        marathon.state.accepted_roles.insert("g".to_owned());
         marathon.wait(60);
         assert_eq!(marathon.offer_unreserved(), Vec::<Value>::new());
         let reason = marathon.state.waiting_reason("/g/db").unwrap();
