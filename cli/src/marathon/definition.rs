@@ -8,7 +8,7 @@ use super::apps::App;
 use crate::output::json::{fields, is_empty, items, remove_null};
 
 /// Fields that Marathon computes, and does not accept from clients.
-const COMPUTED: [&str; 12] = [
+const COMPUTED: [&str; 13] = [
     "version",
     "versionInfo",
     "tasks",
@@ -20,6 +20,7 @@ const COMPUTED: [&str; 12] = [
     "tasksStats",
     "deployments",
     "lastTaskFailure",
+    "lastTaskKill",
     "readinessCheckResults",
 ];
 

@@ -175,7 +175,8 @@ impl<const TASKS: usize> AppState<TASKS> {
         let counted = if self.health_checks.is_empty() {
             self.tasks_running
         } else {
-            self.tasks_healthy
+            // The last result of an unreachable task can still count as healthy.
+            self.tasks_healthy.min(self.tasks_running)
         };
         let unready = self
             .tasks
@@ -268,6 +269,12 @@ mod tests {
             });
             assert_eq!(state(&app).serving(), expected, "{app}");
         }
+    }
+
+    #[test]
+    fn an_unreachable_task_does_not_count_even_if_its_last_result_was_healthy() {
+        let app = json!({"tasksRunning": 0, "tasksHealthy": 1, "healthChecks": [{}]});
+        assert_eq!(state(&app).serving(), 0);
     }
 
     #[test]

@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::scenarios::{
-    agent, calls, count_calls, marathon, offer, only_deployment, probe_for, put, response, start, update,
-};
+use super::scenarios::{agent, calls, count_calls, marathon, offer, probe_for, put, response, start, update};
 use crate::engine::State;
 use crate::engine::tasks::kill::KillReason;
 use crate::engine::tasks::probe::Outcome;
@@ -107,7 +105,7 @@ fn tasks_that_have_never_been_healthy_make_room_one_at_a_time_if_that_helps() {
         state
             .force_put(
                 "/",
-                &json!({"apps": app(&json!({"healthChecks": checks, "cpus": cpus}))}),
+                &json!({"apps": app(&json!({"healthChecks": checks, "cmd": "y", "cpus": cpus}))}),
             )
             .unwrap();
         offer_cpus(&mut state, 0.0);
