@@ -132,6 +132,17 @@ fn an_app_has_the_fields_that_are_embedded() {
 }
 
 #[test]
+fn the_last_kill_is_shown_only_on_request() {
+    let mut state = state();
+    state.kill_task(&task_id("/b", 0));
+    let last_kill = |query: &str| body(apps::list(&state, &query.into()))["apps"][0]["lastTaskKill"].clone();
+    let kill = last_kill("embed=apps.lastTaskKill");
+    assert_eq!(kill["taskId"], task_id("/b", 0));
+    assert_eq!(kill["reason"], "Requested");
+    assert_eq!(last_kill("embed=apps.failures"), Value::Null);
+}
+
+#[test]
 fn a_kill_affects_each_named_task_once() {
     // The query and the numbers of the tasks; then the status, the instances, and how many tasks are left and not killed.
     // Task 1 is being killed already, and task 2 was replaced because it is unreachable.

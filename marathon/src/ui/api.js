@@ -35,7 +35,7 @@ const readDetails = async () => {
   const id = opened();
   if (!state.apps?.some(app => app.id === id)) return;
   try {
-    const { app } = await call("GET", `apps/${pathOf(id)}`);
+    const { app } = await call("GET", `apps/${pathOf(id)}?embed=app.lastTaskKill`);
     if (id === opened()) state.details = app;
   } catch (error) {
     // Somebody may just have deleted it.
