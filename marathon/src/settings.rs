@@ -19,7 +19,7 @@ use mesoscloud_marathon_api::validate::Policy;
 
 use self::original::Verdict;
 use self::placement::Placement;
-use self::sources::{PREFIX, from_command_line, from_environment};
+use self::sources::{PREFIX, from_command_line, from_environment, split_list};
 
 const TASK_KILLING: &str = "task_killing";
 const SECRETS: &str = "secrets";
@@ -144,11 +144,6 @@ pub struct Settings {
     invalid: Vec<String>,
 }
 
-/// The items of a list that is separated by commas.
-fn split_list(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').map(str::trim).filter(|item| !item.is_empty())
-}
-
 fn millis(range: RangeInclusive<u64>) -> impl TypedValueParser<Value = Duration> {
     clap::value_parser!(u64).range(range).map(Duration::from_millis)
 }
@@ -250,7 +245,7 @@ impl Settings {
     /// For each setting that this Marathon does not obey, what happens instead. Harmless flags are not among them.
     pub fn ignored(&self) -> Vec<String> {
         let flags = self.unused.iter().filter_map(|(name, value)| {
-            let effect = original::lost_effect(name, value, self)?;
+            let effect = original::lost_effect(name, value, self.task_launch_timeout)?;
             Some(format!("--{name} is ignored: {effect}"))
         });
         let features = self.features().filter_map(|name| {
@@ -267,7 +262,7 @@ impl Settings {
             tracing::warn!("{warning}");
         }
         for (name, value) in &self.unused {
-            if original::lost_effect(name, value, self).is_none() {
+            if original::lost_effect(name, value, self.task_launch_timeout).is_none() {
                 tracing::info!("--{name} is not needed in this Marathon");
             }
         }

@@ -21,7 +21,8 @@ use super::scheduling::queue::Queue;
 use super::scheduling::roles::RoleOffers;
 use super::scheduling::secrets::Secrets;
 use super::tasks::collection::Tasks;
-use super::tasks::reservation::{InstanceKey, Reservations};
+use super::tasks::instance::InstanceKey;
+use super::tasks::reservation::Reservations;
 use super::tasks::task::{Task, TaskFailure};
 use super::tasks::unknown::UnknownTasks;
 

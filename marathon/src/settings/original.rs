@@ -1,6 +1,6 @@
 //! What becomes of the original's flags, from 0.8 to 1.11, that this Marathon does not read.
 
-use super::Settings;
+use std::time::Duration;
 
 /// Flags of the original that would do harm if they were ignored, and what to do instead.
 const REJECTED: &[(&str, &str)] = &[
@@ -167,7 +167,7 @@ pub fn tolerates_any_value(name: &str) -> bool {
 }
 
 /// What happens instead of what a flag asks for. `None` if it is harmless, at least with this value.
-pub fn lost_effect(name: &str, value: &str, settings: &Settings) -> Option<&'static str> {
+pub fn lost_effect(name: &str, value: &str, launch_timeout: Duration) -> Option<&'static str> {
     let number = value.parse::<u128>().ok();
     let is_satisfied = match name {
         "deprecated_features" => value.is_empty(),
@@ -176,7 +176,7 @@ pub fn lost_effect(name: &str, value: &str, settings: &Settings) -> Option<&'sta
         "http_realm" => value == "Marathon",
         "max_concurrent_marathon_health_checks" => number == Some(256),
         "max_instances_per_offer" | "max_tasks_per_offer" => number == Some(100),
-        "task_launch_confirm_timeout" => number == Some(settings.task_launch_timeout.as_millis()),
+        "task_launch_confirm_timeout" => number == Some(launch_timeout.as_millis()),
         "zk_max_versions" => number.is_some_and(|versions| versions <= 25),
         _ => false,
     };

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use mesoscloud_marathon_api::app::ANY_ROLE;
 use mesoscloud_marathon_api::validate::{AcceptedResources, DEFAULT_BRIDGE, DEFAULT_SERVICE_PORTS, Policy};
 
-use super::split_list;
+use super::sources::split_list;
 
 #[derive(Debug, Args)]
 #[command(rename_all = "snake_case")]

@@ -2,6 +2,11 @@
 
 pub const PREFIX: &str = "MARATHON_";
 
+/// The items of a list that is separated by commas.
+pub fn split_list(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim).filter(|item| !item.is_empty())
+}
+
 /// Whether Kubernetes has set this variable for a Service whose name begins with `marathon`.
 fn is_service_link(name: &str, value: &str) -> bool {
     let is_protocol = |part: &str| matches!(part, "TCP" | "UDP" | "SCTP");

@@ -10,7 +10,8 @@ use super::import::Import;
 use super::instances::Instance;
 use super::nodes::Nodes;
 use crate::engine::apps::tree::{Group, Tree};
-use crate::engine::tasks::reservation::{InstanceKey, Reservation};
+use crate::engine::tasks::instance::InstanceKey;
+use crate::engine::tasks::reservation::Reservation;
 use crate::engine::tasks::task::Task;
 use crate::engine::{Rules, State};
 

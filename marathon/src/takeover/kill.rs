@@ -17,7 +17,7 @@ use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use mesoscloud_marathon_api::takeover::{Obstacle, Report};
 use tokio::time::{Instant, interval_at, timeout};
 
-use super::plan::{Stop, count};
+use super::plan::{Kills, Stop, count};
 use super::survey::{CONNECT_TIMEOUT, leading_master};
 use crate::engine::tasks::task::Task;
 use crate::leader::driver::{STREAM_ID, framework_info};
@@ -32,24 +32,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(60);
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(5);
 const TASKS_PER_CALL: usize = 1000;
 
-/// Tasks that must have ended before the fence is removed.
-#[derive(Debug)]
-pub struct Kills {
-    pub framework: String,
-    pub tasks: Vec<Task>,
-}
-
 impl Kills {
-    /// The obstacle that a task is while its agent is unreachable.
-    pub fn unreachable(task: &Task) -> Obstacle {
-        Obstacle::lasting(format!(
-            "its task {} is unreachable, and the original could not kill it later; with MesosCloud's Marathon running, wait until the \
-             agent {} is back, or mark it as gone in Mesos",
-            task.id, task.slave
-        ))
-        .of(&task.app)
-    }
-
     /// Returns when all tasks have ended.
     pub async fn run(&self, settings: &Settings, masters: &Masters) -> Result<(), Stop> {
         let mut progress = Progress::new(&self.tasks);

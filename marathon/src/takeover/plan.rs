@@ -17,10 +17,10 @@ use mesoscloud_marathon_api::time::Timestamp;
 use super::deployments;
 use super::import::{Import, ShownTask};
 use super::instances::{self, Instance};
-use super::kill::Kills;
 use super::layout::{Stamp, candidates};
 use super::nodes::{Nodes, Operation, Write, Writer, divide};
 use crate::engine::State;
+use crate::engine::tasks::task::Task;
 use crate::storage::admission;
 
 const IMPORT_NODE: &str = "takeover/import";
@@ -34,6 +34,25 @@ pub struct Plan {
     pub kills: Option<Kills>,
     pub writes: Vec<Write>,
     pub report: Report,
+}
+
+/// Tasks that must have ended before the fence is removed.
+#[derive(Debug)]
+pub struct Kills {
+    pub framework: String,
+    pub tasks: Vec<Task>,
+}
+
+impl Kills {
+    /// The obstacle that a task is while its agent is unreachable.
+    pub fn unreachable(task: &Task) -> Obstacle {
+        Obstacle::lasting(format!(
+            "its task {} is unreachable, and the original could not kill it later; with MesosCloud's Marathon running, wait until the \
+             agent {} is back, or mark it as gone in Mesos",
+            task.id, task.slave
+        ))
+        .of(&task.app)
+    }
 }
 
 /// Why a command writes nothing.

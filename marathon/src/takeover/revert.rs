@@ -11,16 +11,15 @@ use mesoscloud_marathon_api::time::Timestamp;
 
 use super::import::Import;
 use super::instances::{self, Instance};
-use super::kill::Kills;
 use super::layout::Stamp;
 use super::nodes::{Nodes, Operation, Writer};
 use super::plan::{
-    Plan, Stop, count, has_own_apps, hold_vacancy, mark, phase, read_instances, require_vacancy,
+    Kills, Plan, Stop, count, has_own_apps, hold_vacancy, mark, phase, read_instances, require_vacancy,
     stored_import,
 };
 use super::{changes, deployments};
 use crate::engine::State;
-use crate::engine::tasks::reservation::{InstanceKey, attempt_of};
+use crate::engine::tasks::instance::{InstanceKey, attempt_of};
 use crate::engine::tasks::task::Task;
 
 /// How many of the apps that will be down are also named in the message, which is all that an operator of release 36158ed2 shows of them.

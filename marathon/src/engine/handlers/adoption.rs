@@ -9,7 +9,8 @@ use mesoscloud_marathon_api::app::App;
 use super::candidate::{Candidate, Index};
 use super::reserved_offers::{Reserved, give_back, volumes_in};
 use crate::engine::state::State;
-use crate::engine::tasks::reservation::{InstanceKey, Reservation, Stage};
+use crate::engine::tasks::instance::InstanceKey;
+use crate::engine::tasks::reservation::{Reservation, Stage};
 use crate::engine::tasks::volume::VolumeId;
 use crate::mesos::Resource;
 

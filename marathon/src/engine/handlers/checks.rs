@@ -72,7 +72,7 @@ impl State {
             });
             match (probe, &mut task.readiness) {
                 (Some((check, probe)), Some(readiness)) => {
-                    due.extend(readiness.begin_if_due(check, self.now).then_some(probe))
+                    due.extend(readiness.begin_if_due(check, self.now).then_some(probe));
                 }
                 (None, Some(readiness)) if !readiness.has_result() => {
                     self.record_readiness(&id, Outcome::Inconclusive);
@@ -236,8 +236,8 @@ impl State {
                 self.kill_unhealthy(&task, index, reason);
             }
             (_, Ok(())) if task.healthy() == Some(true) => {
-                if self.kills.get_mut(&task.app).is_some_and(Kills::note_healthy) {
-                    let app = task.app.clone();
+                let app = task.app.clone();
+                if self.kills.get_mut(&app).is_some_and(Kills::note_healthy) {
                     let checks = self.tasks.of_mut(&app).flat_map(|task| &mut task.health);
                     checks.for_each(Health::reconsider);
                     effects.changed.insert(Key::Tasks(app));

@@ -111,14 +111,13 @@ impl State {
             // It may no longer fail.
             self.backoff.reset(id);
         }
-        match new {
-            Some(new) => self.disown_other_volumes(new),
-            None => {
-                self.release_app(id);
-                self.fallbacks.remove(id);
-                if self.failures.remove(id).is_some() | self.kills.remove(id).is_some() {
-                    self.effects.changed.insert(Key::Tasks(id.to_owned()));
-                }
+        if let Some(new) = new {
+            self.disown_other_volumes(new);
+        } else {
+            self.release_app(id);
+            self.fallbacks.remove(id);
+            if self.failures.remove(id).is_some() | self.kills.remove(id).is_some() {
+                self.effects.changed.insert(Key::Tasks(id.to_owned()));
             }
         }
     }

@@ -16,8 +16,9 @@ use crate::engine::effects::Key;
 use crate::engine::scheduling::spread::Spread;
 use crate::engine::scheduling::victims;
 use crate::engine::state::State;
+use crate::engine::tasks::instance::InstanceKey;
 use crate::engine::tasks::kill::KillReason;
-use crate::engine::tasks::reservation::{InstanceKey, Reservation, Stage};
+use crate::engine::tasks::reservation::{Reservation, Stage};
 use crate::engine::tasks::task::{Task, TaskView};
 use crate::mesos::TaskState;
 

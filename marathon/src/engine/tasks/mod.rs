@@ -2,6 +2,7 @@
 
 pub(super) mod collection;
 pub mod health;
+pub mod instance;
 pub mod kill;
 pub mod place;
 pub mod ports;

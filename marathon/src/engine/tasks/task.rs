@@ -13,10 +13,10 @@ use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
 use super::health::{Health, HealthView, Verdict};
+use super::instance::InstanceKey;
 use super::place::{Place, REGION, ZONE};
 use super::ports::Endpoint;
 use super::readiness::Readiness;
-use super::reservation::InstanceKey;
 use super::volume::{VolumeId, VolumeView};
 use crate::mesos::{TaskRef, TaskState};
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use mesoscloud_marathon_api::app::App;
 use mesoscloud_marathon_api::time::Timestamp;
 
-use super::reservation::{InstanceKey, attempt_of};
+use super::instance::{InstanceKey, attempt_of};
 
 /// How long a task is remembered after its last status.
 const RETENTION: Duration = Duration::from_secs(3600);

@@ -229,15 +229,16 @@ fn no_reason_of_marathon_s_own_takes_an_app_below_its_minimum() {
 
 #[test]
 fn each_kill_is_counted_once_and_its_reason_is_stored() {
+    type Cause<'a> = &'a dyn Fn(&mut State, &str);
     fn report(state: &mut State, id: &str, kind: TaskState, healthy: Option<bool>) {
         state.hear_status(&json!({"task_id": {"value": id}, "state": kind, "healthy": healthy}));
     }
     let one = |fields: Value| app(&fields);
-    let cases: [(KillReason, &dyn Fn(&mut State, &str)); 8] = [
+    let cases: [(KillReason, Cause<'_>); 8] = [
         (KillReason::Requested, &|state, id| state.kill_task(id)),
         (KillReason::Wiped, &|state, id| state.wipe_task(id)),
         (KillReason::ScaleDown, &|state, _| {
-            put(state, &one(json!({"instances": 0})))
+            put(state, &one(json!({"instances": 0})));
         }),
         (KillReason::Upgrade, &|state, _| {
             put(
@@ -247,13 +248,13 @@ fn each_kill_is_counted_once_and_its_reason_is_stored() {
         }),
         (KillReason::AppDeleted, &|state, _| put(state, &json!([]))),
         (KillReason::UnknownTask, &|state, id| {
-            report(state, &format!("{id}1"), TaskState::Running, None)
+            report(state, &format!("{id}1"), TaskState::Running, None);
         }),
         (KillReason::MesosHealthCheck, &|state, id| {
-            report(state, id, TaskState::Killed, Some(false))
+            report(state, id, TaskState::Killed, Some(false));
         }),
         (KillReason::Mesos, &|state, id| {
-            report(state, id, TaskState::Killed, None)
+            report(state, id, TaskState::Killed, None);
         }),
     ];
     for (reason, cause) in cases {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::recording::{BEFORE_TAKEOVER, Recording};
-use crate::engine::tasks::reservation::attempt_of;
+use crate::engine::tasks::instance::attempt_of;
 use crate::takeover::plan;
 
 #[test]

@@ -1,6 +1,8 @@
 //! The simulated Mesos: a master, its agents and their tasks. It speaks the JSON of the real one.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+mod outside;
+
+use std::collections::{BTreeMap, VecDeque};
 
 use mesoscloud_marathon_api::id::app_of;
 use mesoscloud_marathon_api::time::Timestamp;
@@ -187,7 +189,7 @@ impl Mesos {
         for operation in accept["operations"].as_array().unwrap() {
             match (operation["launch"]["task_infos"].as_array(), &offer) {
                 (Some(infos), _) => {
-                    launched.extend(infos.iter().map(|info| self.launch(offer.as_ref(), info, now)))
+                    launched.extend(infos.iter().map(|info| self.launch(offer.as_ref(), info, now)));
                 }
                 (None, Some(offer)) => self.ledger.apply(offer.agent, operation),
                 (None, None) => {}
@@ -328,118 +330,5 @@ impl Mesos {
 
     fn tasks(&self) -> impl Iterator<Item = (&String, &Process)> {
         self.agents.iter().flat_map(|agent| &agent.tasks)
-    }
-
-    fn task_mut(&mut self, id: &str) -> Option<&mut Process> {
-        self.agents.iter_mut().find_map(|agent| agent.tasks.get_mut(id))
-    }
-
-    /// The tasks that clients can reach, each with whether all that its agent has to say of it has been acknowledged.
-    pub(super) fn reachable(&self) -> impl Iterator<Item = (&String, &Process, bool)> {
-        let agents = self.agents.iter().filter(|agent| !agent.is_lost);
-        agents.flat_map(|agent| {
-            let tasks = agent.tasks.iter();
-            tasks.map(|(id, task)| (id, task, agent.is_registered && task.updates.is_empty()))
-        })
-    }
-
-    /// Whether the master waits for no agent.
-    pub(super) fn knows_all_agents(&self) -> bool {
-        self.agents
-            .iter()
-            .all(|agent| agent.is_registered || agent.is_lost)
-    }
-
-    pub(super) fn serves(&self, id: &str, now: Timestamp) -> bool {
-        let mut agents = self.agents.iter().filter(|agent| !agent.is_lost);
-        agents.any(|agent| agent.tasks.get(id).is_some_and(|task| task.serves(now)))
-    }
-
-    /// Whether a task passes a health check that Marathon makes.
-    pub(super) fn check(&mut self, id: &str, is_reachable: bool) -> bool {
-        self.agents.iter_mut().any(|agent| {
-            let task = agent.tasks.get_mut(id);
-            task.is_some_and(|task| task.check(is_reachable && !agent.is_lost))
-        })
-    }
-
-    pub(super) fn is_alive(&self, id: &str) -> bool {
-        self.agents
-            .iter()
-            .any(|agent| agent.tasks.get(id).is_some_and(Process::is_alive))
-    }
-
-    pub(super) fn alive_of(&self, app: &str) -> BTreeSet<String> {
-        let prefix = format!("{}.", app[1..].replace('/', "_"));
-        let tasks = self
-            .tasks()
-            .filter(|(id, task)| id.starts_with(&prefix) && task.is_alive());
-        tasks.map(|(id, _)| id.clone()).collect()
-    }
-
-    pub(super) fn launches_of(&self, app: &str) -> usize {
-        self.launches.get(app).copied().unwrap_or_default()
-    }
-
-    pub(super) fn alive(&self) -> BTreeSet<String> {
-        self.tasks()
-            .filter(|(_, task)| task.is_alive())
-            .map(|(id, _)| id.clone())
-            .collect()
-    }
-
-    pub(super) fn used_volumes(&self) -> BTreeSet<String> {
-        let tasks = self.agents.iter().flat_map(|agent| agent.tasks.values());
-        tasks
-            .filter(|task| task.is_alive())
-            .flat_map(|task| task.volumes.clone())
-            .collect()
-    }
-
-    pub(super) fn set_sick(&mut self, id: &str, is_sick: bool) {
-        if let Some(task) = self.task_mut(id) {
-            task.set_sick(is_sick);
-        }
-    }
-
-    pub(super) fn glitch(&mut self, id: &str) {
-        self.task_mut(id).unwrap().glitch();
-    }
-
-    /// A task ends by itself.
-    pub(super) fn fail(&mut self, id: &str) {
-        let is_there = |agent: &Agent| agent.tasks.get(id).is_some_and(Process::is_alive);
-        let agent = self.agents.iter().position(is_there).unwrap();
-        self.change_task(agent, id, "TASK_FAILED", None);
-    }
-
-    /// The master gives up an agent, whose tasks run on.
-    pub(super) fn lose_agent(&mut self, agent: usize) {
-        (self.agents[agent].is_registered, self.agents[agent].is_lost) = (false, true);
-        self.allocator.remove_agent(agent);
-        for id in self.ids_on(agent) {
-            self.reconcile(self.agents[agent].number, &id);
-        }
-    }
-
-    /// An agent comes back with a new id, and with its reservations. The master never hears of its earlier tasks again.
-    pub(super) fn replace_agent(&mut self, agent: usize) {
-        self.lose_agent(agent);
-        self.agents[agent].tasks.clear();
-        self.agents[agent].number += AGENTS;
-    }
-
-    /// The next master waits for the agents to register again.
-    pub(super) fn replace_master(&mut self) {
-        for agent in &mut self.agents {
-            agent.is_registered = false;
-        }
-    }
-
-    /// Ends the framework and its tasks. The next event says so.
-    pub(super) fn remove_framework(&mut self) {
-        self.agents.iter_mut().for_each(|agent| agent.tasks.clear());
-        self.framework = None;
-        self.events = [json!({"type": "ERROR", "error": {"message": "Framework has been removed"}})].into();
     }
 }

@@ -1,28 +1,11 @@
 //! The promise of progress: while all messages arrive, a missing task that fits is launched within a bound, or the queue says why not.
 
-use std::collections::BTreeMap;
-
 use mesoscloud_marathon_api::app::App;
 
 use super::world::World;
 
 /// After a change of leader, the first reconciliation alone takes 15 seconds.
 const MAX_UNEXPLAINED_SECONDS: usize = 25;
-
-#[derive(Default)]
-pub(super) struct Progress {
-    /// How many tasks of each app have run, and have been wanted ever since.
-    achieved: BTreeMap<String, usize>,
-    /// For how many seconds each app has lacked a task without a reason, and how many tasks it had launched before.
-    unexplained: BTreeMap<String, (usize, usize)>,
-}
-
-impl Progress {
-    /// Something has failed, so the time begins again.
-    pub fn interrupt(&mut self) {
-        self.unexplained.clear();
-    }
-}
 
 fn instances(app: &App) -> usize {
     app.instances.try_into().unwrap()

@@ -84,3 +84,19 @@ impl Witness {
         downtime.is_some_and(|it| it < TIME_TO_NOTICE_OUTAGE)
     }
 }
+
+/// What the promise of progress is judged by.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// How many tasks of each app have run, and have been wanted ever since.
+    pub achieved: BTreeMap<String, usize>,
+    /// For how many seconds each app has lacked a task without a reason, and how many tasks it had launched before.
+    pub unexplained: BTreeMap<String, (usize, usize)>,
+}
+
+impl Progress {
+    /// Something has failed, so the time begins again.
+    pub fn interrupt(&mut self) {
+        self.unexplained.clear();
+    }
+}

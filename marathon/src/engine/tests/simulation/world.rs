@@ -11,11 +11,10 @@ use serde_json::{Value, json};
 
 use super::ledger::{instance_of, operands};
 use super::mesos::{AGENTS, Mesos};
-use super::progress::Progress;
-use super::witness::Witness;
+use super::witness::{Progress, Witness};
 use crate::engine::State;
+use crate::engine::tasks::instance::InstanceKey;
 use crate::engine::tasks::probe::{Outcome, Probe, Purpose};
-use crate::engine::tasks::reservation::InstanceKey;
 
 /// When Marathon reconciles after a subscription, and how often from then on, as in the driver.
 const RECONCILE_DELAY: Duration = Duration::from_secs(15);
