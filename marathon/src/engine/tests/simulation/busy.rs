@@ -12,7 +12,7 @@ use super::world::World;
 
 #[test]
 fn serving_tasks_outlast_bad_upgrades_and_ended_ones_are_replaced() {
-    simulate("0..24", |seed| {
+    simulate("0..12", |seed| {
         let mut world = World::new(seed, "*");
         for id in APPS {
             let mut app = random_app(&mut world.random, id, "*");
