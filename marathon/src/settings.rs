@@ -144,6 +144,16 @@ pub struct Settings {
     invalid: Vec<String>,
 }
 
+/// Whether browsers can send this as the origin of a page.
+fn can_match(origin: &str) -> bool {
+    match origin.split_once("://") {
+        Some(("http", host)) if host.ends_with(":80") => false,
+        Some(("https", host)) if host.ends_with(":443") => false,
+        Some((_, host)) => !host.is_empty() && !host.contains(['/', '*']),
+        None => matches!(origin, "*" | "null"),
+    }
+}
+
 fn millis(range: RangeInclusive<u64>) -> impl TypedValueParser<Value = Duration> {
     clap::value_parser!(u64).range(range).map(Duration::from_millis)
 }
@@ -270,6 +280,12 @@ impl Settings {
             if ![TASK_KILLING, SECRETS].contains(&name) && original::lost_feature(name).is_none() {
                 tracing::info!("the feature {name} has no effect in this Marathon");
             }
+        }
+        for origin in self.allowed_origins().filter(|origin| !can_match(origin)) {
+            tracing::warn!(
+                "{origin} in --access_control_allow_origin matches no web page: an origin has the form https://host or \
+                 https://host:port, without a path and without the default port"
+            );
         }
         if self.allowed_origins().any(|origin| origin == "*") {
             tracing::warn!("--access_control_allow_origin lets the web pages of every site use the API");

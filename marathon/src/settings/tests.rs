@@ -208,3 +208,23 @@ fn flags_reach_the_policy() {
         );
     }
 }
+
+#[test]
+fn an_origin_that_no_browser_sends_is_noticed() {
+    for origin in [
+        "*",
+        "https://a.example",
+        "http://a.example:8080",
+        "https://a.example:80",
+    ] {
+        assert!(can_match(origin), "{origin}");
+    }
+    for origin in [
+        "a.example",
+        "http://a.example/",
+        "http://a.example:80",
+        "https://*.example",
+    ] {
+        assert!(!can_match(origin), "{origin}");
+    }
+}

@@ -1,7 +1,7 @@
 //! Deployments. Every change of apps is a deployment, and an app is locked while a deployment changes it
 //! (`DeploymentPlan.scala`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mesoscloud_marathon_api::error::ValidationError;
 use mesoscloud_marathon_api::shared::Shared;
@@ -271,6 +271,17 @@ impl Deployments {
     /// The deployment that changes this app.
     pub fn of(&self, app: &str) -> Option<&Deployment> {
         self.by_version.get(self.of_apps.get(app)?)
+    }
+
+    /// The apps that are not done yet in the deployments of these apps.
+    pub fn unfinished_with(&self, apps: &[&str]) -> BTreeSet<String> {
+        let versions: BTreeSet<&String> = apps.iter().filter_map(|app| self.of_apps.get(*app)).collect();
+        let deployments = versions.into_iter().filter_map(|version| self.get(version));
+        let unfinished = deployments.flat_map(|it| {
+            it.apps()
+                .filter(|app| it.holds(app) || it.open.contains_key(*app))
+        });
+        unfinished.cloned().collect()
     }
 
     pub fn of_mut(&mut self, app: &str) -> Option<&mut Deployment> {

@@ -149,11 +149,12 @@ impl<'a> Draft<'a> {
     }
 
     /// Forgets what turned out to be no change, assigns service ports, and gives the rest the new version
-    /// (`GroupVersioningUtil.scala`).
+    /// (`GroupVersioningUtil.scala`). `unfinished` gets the apps that change, and returns those that their deployments still work on.
     pub(in crate::engine) fn complete(
         &mut self,
         version: &str,
         ports: &ServicePorts,
+        unfinished: impl FnOnce(&[&str]) -> BTreeSet<String>,
     ) -> Result<(), ValidationError> {
         self.resolve_shared_ids()?;
         let mut configured = Vec::new();
@@ -176,6 +177,7 @@ impl<'a> Draft<'a> {
         }
         ports.assign(&mut configured)?;
         configured.into_iter().try_for_each(|app| check_size(app))?;
+        self.continue_unfinished(version, unfinished);
         self.apps.discard_unchanged(|old, new| old.version == new.version);
         for (id, old, new) in self.apps.changes() {
             if let (Some(old), Some(new)) = (old, new) {
@@ -187,6 +189,20 @@ impl<'a> Draft<'a> {
         });
         self.renew_groups(version);
         Ok(())
+    }
+
+    /// A change that ends a deployment goes on with the apps that it sends again unchanged. Otherwise they would keep their old tasks for
+    /// good, although the client has asked twice for their new definitions.
+    fn continue_unfinished(&mut self, version: &str, unfinished: impl FnOnce(&[&str]) -> BTreeSet<String>) {
+        let changes = self.apps.changes();
+        let changed = changes.filter(|(_, _, new)| new.is_none_or(|new| new.version == version));
+        let unfinished = unfinished(&changed.map(|(id, ..)| id).collect::<Vec<_>>());
+        for (_, app) in self.apps.changes_mut() {
+            if unfinished.contains(&app.id) {
+                version.clone_into(&mut app.version);
+                version.clone_into(&mut app.version_info.last_scaling_at);
+            }
+        }
     }
 
     /// An app and a group cannot have the same id. A new app takes the place of a group without apps, such as the one that a deleted

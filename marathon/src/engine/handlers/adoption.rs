@@ -120,18 +120,19 @@ impl State {
     }
 
     /// Stops waiting for volumes that their own agent does not have, if no task has used them, or if the app has gone on with others. An
-    /// app whose data are gone keeps waiting, because only its owner can decide that it starts empty.
-    pub(super) fn review_absent_volumes(
+    /// app whose data are gone keeps waiting, because only its owner can decide that it starts empty. Returns whether it has given up any.
+    pub(super) fn give_up_absent_volumes(
         &mut self,
         app: &App,
         candidates: &mut [Candidate],
         reserved: &[Reserved],
         index: &Index,
-    ) {
+    ) -> bool {
         // A task that is not known yet could be using them.
         let is_informed = self.reconciled_at.is_some() && self.new_agents_since.is_none();
         let is_informed = is_informed && self.unknown_tasks.stopping(app, self.now).next().is_none();
         let awaited = self.stopped_instances(&app.id).filter(|it| it.is_active());
+        let mut has_given_up = false;
         for reservation in awaited.cloned().collect::<Vec<_>>() {
             let Some(offer) = index.of_agent(&reservation.role, &reservation.slave) else {
                 continue;
@@ -160,7 +161,9 @@ impl State {
                 give_back(&mut candidates[offer], resources);
                 self.forget_reservation(&reservation.key);
                 self.wants_offers.insert(app.id.clone());
+                has_given_up = true;
             }
         }
+        has_given_up
     }
 }

@@ -53,6 +53,20 @@ impl State {
         self.kill(&victims, reason, "");
     }
 
+    /// Kills a task that has no record, or repeats its kill if its grace period is over.
+    pub(super) fn kill_unknown(&mut self, victim: TaskRef) {
+        let id = victim.task_id.value.clone();
+        match self.unknown_tasks.grace_until(&id) {
+            Some(until) if self.now < until => return,
+            Some(_) => self.send_kill(victim),
+            None => _ = self.kill(&[victim], KillReason::UnknownTask, ""),
+        }
+        let app = app_of(&id).and_then(|app| self.apps.get(&app));
+        let seconds = app.and_then(|app| app.task_kill_grace_period_seconds);
+        self.unknown_tasks
+            .note_kill(&id, self.now + Duration::from_secs(seconds.unwrap_or(0)));
+    }
+
     /// Kills a task for a client.
     pub fn kill_task(&mut self, id: &str) {
         self.repeat_kill(id);
@@ -66,6 +80,8 @@ impl State {
         self.repeat_kill(id);
         self.kill_known(&[id], KillReason::Wiped);
         if let Some(task) = self.tasks.remove(id) {
+            self.unknown_tasks
+                .note_kill(id, task.killed_at.unwrap_or(self.now) + task.grace_period());
             self.effects.changed.insert(Key::Tasks(task.app.clone()));
             self.touched.insert(task.app);
         }

@@ -68,8 +68,9 @@ impl State {
         // Most apps are done after their first turn, and need not be kept.
         let mut seekers = Vec::new();
         for app in &waiting {
-            if app.is_resident() {
-                self.review_absent_volumes(app, &mut candidates, &reserved, &index);
+            // Its spare volumes get their turn before new ones are made.
+            if app.is_resident() && self.give_up_absent_volumes(app, &mut candidates, &reserved, &index) {
+                continue;
             }
             let missing = self.missing_instances(app, self.tasks_to_launch(&app.id));
             if missing == 0 {
@@ -99,10 +100,13 @@ impl State {
             offer,
             operations,
             is_needed_again,
+            is_in_maintenance,
             ..
         } in candidates
         {
             if operations.is_empty() {
+                // Mesos does not tell when a maintenance ends, or is cancelled.
+                let is_needed_again = is_needed_again || is_in_maintenance && !self.short.is_empty();
                 let seconds = match (self.can_launch(), is_needed_again) {
                     (false, _) => 0,
                     (true, true) => RETRY_SECONDS,

@@ -28,7 +28,9 @@ impl State {
         let version = next.max(self.now).to_string();
         let mut draft = Draft::new(&self.groups, &self.apps, self.policy());
         change(&mut draft)?;
-        draft.complete(&version, &self.service_ports)?;
+        draft.complete(&version, &self.service_ports, |changed| {
+            self.deployments.unfinished_with(changed)
+        })?;
         Ok(Deployment::plan(draft, version, &self.deployments)?)
     }
 

@@ -71,7 +71,7 @@ impl State {
                 });
             }
             if let Some(it) = self.reservations.get_mut(key) {
-                it.absent_since = None;
+                (it.absent_since, it.is_in_maintenance) = (None, candidate.is_in_maintenance);
             }
             self.confirm(key);
         }

@@ -12,6 +12,7 @@ use crate::engine::apps::history::{DELETED_APP_DAYS, MAX_BYTES, MAX_CHANGES, MAX
 use crate::engine::apps::tree::{Group, ROOT, Tree, below, is_within};
 use crate::engine::effects::Key;
 use crate::engine::state::State;
+use crate::engine::tasks::task::Fitness;
 use crate::error::ApiError;
 
 impl State {
@@ -42,8 +43,12 @@ impl State {
         }
         let tasks = self.tasks.of(&restored.id);
         let untouched = tasks.filter(|task| (restored_from..undone_from).contains(&&task.version));
-        // The rollback would wait for those that do not serve, so it replaces them.
-        let untouched = untouched.filter(|task| !task.fitness().is_down());
+        // The rollback would wait for those that do not serve, so it replaces them. It leaves one that has served to its health checks, if
+        // these can kill it: the failure may be brief.
+        let untouched = untouched.filter(|task| match task.fitness() {
+            Fitness::Failing(_) => task.checks.iter().all(|check| check.max_consecutive_failures > 0),
+            fitness => !fitness.is_down(),
+        });
         for id in untouched.map(|task| task.id.clone()).collect::<Vec<_>>() {
             if let Some(task) = self.tasks.get_mut(&id) {
                 version.clone_into(&mut task.version);

@@ -26,6 +26,7 @@ impl State {
             if now.since(registered_at) >= RECONCILIATION_TIME {
                 self.give_up_unreachable();
             }
+            self.make_room_without_offers(registered_at);
             self.reconcile_new_agents();
             self.expire_reservations(registered_at);
             self.review_roles();

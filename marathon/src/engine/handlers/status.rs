@@ -42,7 +42,7 @@ impl State {
             (None, _) if self.is_task_set_aside(&status.task_id.value) => {}
             // Its launch was never stored, or Mesos has said before that it was lost.
             (None, TaskState::Staging | TaskState::Starting | TaskState::Running) => {
-                self.kill(&[reference()], KillReason::UnknownTask, "");
+                self.kill_unknown(reference());
                 self.unknown_tasks.record(&status.task_id.value, true, self.now);
                 self.note_unknown_task(&status.task_id.value);
             }

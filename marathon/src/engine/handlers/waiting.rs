@@ -101,13 +101,16 @@ impl State {
 
     fn waiting_for_volumes(&self, reservation: &Reservation) -> String {
         let Reservation { task, host, key, .. } = reservation;
+        if reservation.is_in_maintenance && !self.is_absent(reservation) {
+            return format!("the volumes of the task {task} are on {host}, which is in maintenance");
+        }
         let reason = if self.is_absent(reservation) {
             format!(
                 "the agent {host} does not have the volumes of the task {task}; to go on without them, wipe that task"
             )
         } else {
             format!(
-                "the volumes of the task {task} are on {host}, which has not offered them; if they are lost, wipe that task"
+                "the volumes of the task {task} are on {host}, which has not offered them yet; wipe that task only if they are lost for good"
             )
         };
         match self.adopted_spare(&key.app) {
@@ -121,7 +124,9 @@ impl State {
 
     /// Why an app waits, if the offers that it has declined do not tell.
     pub fn waiting_reason(&self, id: &str) -> Option<String> {
-        let mut stopped = self.stopped_instances(id).filter(|it| it.is_active());
+        // During a launch delay, no offer is asked for.
+        let is_due = !self.backoff.delays(id, self.now);
+        let mut stopped = self.stopped_instances(id).filter(|it| is_due && it.is_active());
         let for_volumes = || stopped.next().map(|it| self.waiting_for_volumes(it));
         let for_reservation = || {
             let mut overdue = self

@@ -43,11 +43,16 @@ impl Kills {
             // The age of its volumes decides which instance stops, because the data are worth more than the capacity.
             KillReason::ScaleDown if app.is_resident() => {}
             KillReason::Upgrade | KillReason::ScaleDown => keep_minimum(app, spared(), &mut victims),
-            KillReason::MakeRoom => victims.retain(|task| task.has_never_been_healthy()),
+            KillReason::MakeRoom => victims.retain(|task| task.has_never_served()),
             KillReason::LaunchTimeout => victims.retain(|task| task.is_staging()),
-            KillReason::Unhealthy => victims.retain(|task| {
-                self.admit_unhealthy(app, task, now, || spared().any(|it| it.healthy() == Some(true)))
-            }),
+            KillReason::Unhealthy => {
+                if self.awaits_proof(app) && !expects_new_task(app, spared()) {
+                    self.unproven = 0;
+                }
+                victims.retain(|task| {
+                    self.admit_unhealthy(app, task, now, || spared().any(|it| it.healthy() == Some(true)))
+                });
+            }
             // The task that has returned makes up for this one.
             KillReason::Constraint
             // These are not Marathon's decisions.
@@ -89,6 +94,13 @@ impl Kills {
     pub fn note_healthy(&mut self) -> bool {
         std::mem::take(&mut self.unproven) > 0
     }
+}
+
+/// Whether a task is starting, or is still to be launched, which can show that the checks work.
+fn expects_new_task<'a>(app: &App, tasks: impl Iterator<Item = &'a Task>) -> bool {
+    let tasks: Vec<&Task> = tasks.filter(|task| !task.is_inactive).collect();
+    tasks.len() < usize::try_from(app.instances).unwrap_or(0)
+        || tasks.iter().any(|task| task.has_never_been_healthy())
 }
 
 fn share(app: &App) -> usize {

@@ -97,6 +97,22 @@ impl<'a> Demand<'a> {
         (self.accepts_unreserved, self.accepts_reserved)
     }
 
+    /// Whether it accepts all kinds of resources that another task does.
+    pub fn accepts_those_of(&self, other: &Self) -> bool {
+        self.accepts_unreserved >= other.accepts_unreserved && self.accepts_reserved >= other.accepts_reserved
+    }
+
+    /// Whether it would fit on an agent if tasks with these demands and host ports had ended there. Without an offer, nothing else is free.
+    pub fn fits_in_place_of<'t>(
+        &self,
+        tasks: impl Iterator<Item = (&'t Demand<'t>, &'t [u16])>,
+        offered: Option<&Supply>,
+    ) -> bool {
+        let freed = Pool::freed(tasks.map(|(demand, ports)| (demand.amounts, ports)));
+        let offered = offered.into_iter().flat_map(|supply| supply.pools_for(self));
+        self.shortages(offered.chain([&freed])).is_empty()
+    }
+
     /// What these pools lack.
     fn shortages<'p>(&self, pools: impl Iterator<Item = &'p Pool> + Clone) -> Reasons {
         let mut reasons = Reasons::default();
@@ -185,18 +201,6 @@ impl Supply {
             reasons.insert(Reason::InsufficientDisk);
         }
         reasons
-    }
-
-    /// Whether a task would fit if tasks with these demands and host ports had ended.
-    pub fn fits_with<'a>(
-        &self,
-        demand: &Demand<'_>,
-        tasks: impl Iterator<Item = (&'a Demand<'a>, &'a [u16])>,
-    ) -> bool {
-        let freed = Pool::freed(tasks.map(|(demand, ports)| (demand.amounts, ports)));
-        demand
-            .shortages(self.pools_for(demand).chain([&freed]))
-            .is_empty()
     }
 
     /// Takes what a task needs, of which nothing is missing.

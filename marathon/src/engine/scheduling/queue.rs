@@ -98,6 +98,11 @@ impl Queue {
         self.0.remove(app);
     }
 
+    /// Since when an app has needed more tasks.
+    pub fn since(&self, app: &str) -> Option<Timestamp> {
+        self.0.get(app).map(|attempt| attempt.since)
+    }
+
     /// Remembers what became of offers: one was used if there is no reason against it.
     pub fn record<'a>(
         &mut self,

@@ -41,7 +41,7 @@ impl KillReason {
     pub fn describe(self, detail: &str) -> String {
         let text = match self {
             Self::Upgrade => "a deployment replaces it",
-            Self::MakeRoom => "it has never been healthy, and the app's next task only fits in its place",
+            Self::MakeRoom => "it has never served, and the app's next task only fits in its place",
             Self::ScaleDown => "the app has more tasks than instances",
             Self::Constraint => {
                 "an unreachable task has returned, and the app's constraints do not allow both"

@@ -57,6 +57,9 @@ pub struct Reservation {
     /// Since when its agent has been offered without its volumes.
     #[serde(skip)]
     pub absent_since: Option<Timestamp>,
+    /// Whether its agent was in maintenance when it was last offered.
+    #[serde(skip)]
+    pub is_in_maintenance: bool,
 }
 
 impl Reservation {
@@ -82,6 +85,7 @@ impl Reservation {
             is_unused: false,
             is_made_here: false,
             absent_since: None,
+            is_in_maintenance: false,
         })
     }
 
@@ -103,6 +107,7 @@ impl Reservation {
             is_unused: false,
             is_made_here: false,
             absent_since: None,
+            is_in_maintenance: false,
         }
     }
 

@@ -230,6 +230,11 @@ impl Task {
         self.is_staging() || self.is_running() && self.health.iter().any(Health::has_never_passed)
     }
 
+    /// Like [`Self::has_never_been_healthy`], but also if it has never passed its readiness check.
+    pub fn has_never_served(&self) -> bool {
+        self.has_never_been_healthy() || self.fitness() == Fitness::Unready
+    }
+
     pub fn fitness(&self) -> Fitness {
         match (self.verdict(), &self.readiness) {
             _ if self.unreachable_since.is_some() => Fitness::Unreachable,

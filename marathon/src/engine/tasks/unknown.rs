@@ -23,9 +23,14 @@ struct UnknownTask {
     reported_at: Timestamp,
 }
 
-/// The latest unknown task of each instance. They are not stored, because a new leader asks Mesos again.
+/// They are not stored, because a new leader asks Mesos again.
 #[derive(Debug, Default)]
-pub struct UnknownTasks(BTreeMap<InstanceKey, UnknownTask>);
+pub struct UnknownTasks {
+    /// The latest unknown task of each instance.
+    latest: BTreeMap<InstanceKey, UnknownTask>,
+    /// When the grace period of each killed task ends.
+    killed: BTreeMap<String, Timestamp>,
+}
 
 impl UnknownTasks {
     /// Records a status of a task that Marathon has no record of.
@@ -36,7 +41,7 @@ impl UnknownTasks {
         let attempt = attempt_of(id);
         // Mesos can repeat the end of a task that Marathon did know.
         if self.last_attempt(&key).map_or(is_alive, |last| attempt >= last) {
-            self.0.insert(
+            self.latest.insert(
                 key,
                 UnknownTask {
                     attempt,
@@ -49,18 +54,18 @@ impl UnknownTasks {
 
     /// The number of this instance's latest unknown task.
     pub fn last_attempt(&self, key: &InstanceKey) -> Option<u64> {
-        self.0.get(key).map(|task| task.attempt)
+        self.latest.get(key).map(|task| task.attempt)
     }
 
     /// Whether an unknown task belongs to the same instance as this id.
     pub fn has_instance_of(&self, id: &str) -> bool {
-        !self.0.is_empty() && InstanceKey::of(id).is_some_and(|key| self.0.contains_key(&key))
+        !self.latest.is_empty() && InstanceKey::of(id).is_some_and(|key| self.latest.contains_key(&key))
     }
 
     /// The instances of an app whose volumes, if they have any, Mesos may not have been able to offer yet.
     pub fn stopping<'a>(&'a self, app: &'a App, now: Timestamp) -> impl Iterator<Item = &'a InstanceKey> {
         let grace_period = Duration::from_secs(app.task_kill_grace_period_seconds.unwrap_or(0));
-        let stopping = self.0.iter().filter(move |(key, task)| {
+        let stopping = self.latest.iter().filter(move |(key, task)| {
             let timeout = if task.is_alive {
                 grace_period.saturating_add(STOP_TIMEOUT)
             } else {
@@ -71,7 +76,19 @@ impl UnknownTasks {
         stopping.map(|(key, _)| key)
     }
 
+    /// Notes that a task has been killed, and may take until then to stop.
+    pub fn note_kill(&mut self, id: &str, grace_until: Timestamp) {
+        self.killed.insert(id.to_owned(), grace_until);
+    }
+
+    /// When the grace period of a task ends, if it has been killed.
+    pub fn grace_until(&self, id: &str) -> Option<Timestamp> {
+        self.killed.get(id).copied()
+    }
+
     pub fn expire(&mut self, now: Timestamp) {
-        self.0.retain(|_, task| now.since(task.reported_at) < RETENTION);
+        self.killed.retain(|_, until| now.since(*until) < RETENTION);
+        self.latest
+            .retain(|_, task| now.since(task.reported_at) < RETENTION);
     }
 }

@@ -136,6 +136,70 @@ fn tasks_that_have_never_been_healthy_make_room_one_at_a_time_if_that_helps() {
 }
 
 #[test]
+fn useless_tasks_make_room_even_if_the_cluster_is_too_full_for_any_offer() {
+    let health = json!({"healthChecks": check(1, 0)});
+    let readiness =
+        json!({"readinessChecks": [{"portName": "default", "intervalSeconds": 2, "timeoutSeconds": 1}]});
+    for (checks, status, change, expected) in [
+        (&health, 500, json!({"cmd": "y"}), 1),
+        (&health, 500, json!({"acceptedResourceRoles": ["*"]}), 1),
+        (&health, 500, json!({"cpus": 0.9}), 0),
+        (&health, 200, json!({"cmd": "y"}), 0),
+        (&readiness, 503, json!({"cmd": "y"}), 1),
+        (&readiness, 200, json!({"cmd": "y"}), 0),
+    ] {
+        let mut apps = app(checks);
+        let mut state = marathon(&apps);
+        start(&mut state);
+        probe_for(&mut state, 40, &response(status), true);
+        json_patch::merge(&mut apps[0], &change);
+        state.force_put("/", &json!({"apps": apps})).unwrap();
+        assert_eq!(count_calls(&mut state, 20, "KILL"), 0, "an offer may still come");
+        count_calls(&mut state, 60, "KILL");
+        assert_eq!(killed(&state).len(), expected, "{checks} {status} {change}");
+    }
+}
+
+#[test]
+fn a_rollback_keeps_the_tasks_whose_checks_fail_briefly() {
+    let checks = json!({"healthChecks": check(1, 30)});
+    let mut state = marathon(&app(&checks));
+    start(&mut state);
+    probe_for(&mut state, 2, &response(200), true);
+    put(
+        &mut state,
+        &app(&json!({"healthChecks": check(1, 30), "cpus": 9})),
+    );
+    probe_for(&mut state, 2, &response(500), true);
+    let upgrade = state.deployments.iter().next().unwrap().id.clone();
+    state.roll_back(&upgrade).unwrap();
+    probe_for(&mut state, 2, &response(200), true);
+    assert_eq!(offer(&mut state), Vec::<Value>::new());
+    assert_eq!((killed(&state).len(), state.deployments.iter().count()), (0, 0));
+}
+
+#[test]
+fn a_task_without_a_record_is_counted_once_and_gets_its_grace_period() {
+    for reason in [KillReason::Wiped, KillReason::UnknownTask] {
+        let mut state = marathon(&app(&json!({"instances": 1, "taskKillGracePeriodSeconds": 600})));
+        let mut task = start(&mut state).remove(0);
+        if reason == KillReason::Wiped {
+            state.wipe_task(task["task_id"]["value"].as_str().unwrap());
+        } else {
+            task["task_id"]["value"] = json!("a.instance-5efc518c-2d0b-487d-beb3-770a11711498._app.1");
+        }
+        let mut reasons = Vec::new();
+        let kills = [0, 1, 598, 1, 1].map(|seconds| {
+            state.now = state.now + Duration::from_secs(seconds);
+            update(&mut state, &task, "TASK_RUNNING");
+            reasons.append(&mut state.effects.kills);
+            calls(&mut state, "KILL").len()
+        });
+        assert_eq!((kills, reasons), ([1, 0, 0, 1, 0], vec![reason]));
+    }
+}
+
+#[test]
 fn a_replacement_outside_a_deployment_is_checked_until_it_is_ready() {
     let checks = json!([{"portName": "default", "intervalSeconds": 2, "timeoutSeconds": 1}]);
     let release = |command: &str| {
@@ -207,6 +271,18 @@ fn unhealthy_tasks_go_quickly_if_their_replacements_get_healthy_and_otherwise_st
         0,
         "when they hang"
     );
+}
+
+#[test]
+fn another_hung_task_goes_if_no_new_task_is_left_that_could_pass_its_checks() {
+    let hanging = |instances: u32| app(&json!({"instances": instances, "healthChecks": check(1, 1)}));
+    let mut state = marathon(&hanging(4));
+    let old = start(&mut state);
+    replace_for(&mut state, 5, &old, |_| true);
+    assert_eq!(replace_for(&mut state, 60, &old, |_| false), 3);
+    put(&mut state, &hanging(3));
+    state.settle();
+    assert_eq!(replace_for(&mut state, 60, &old, |is_old| !is_old), 0);
 }
 
 #[test]

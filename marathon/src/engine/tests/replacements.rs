@@ -104,6 +104,45 @@ fn an_app_that_waits_for_a_stuck_dependency_is_kept_alive_after_forced_changes()
 }
 
 #[test]
+fn a_forced_correction_of_a_dependency_goes_on_with_the_apps_that_it_sends_again() {
+    let apps = |db: &str, cpus: f64, web: &str| json!([{"id": "db", "cmd": db, "cpus": cpus}, {"id": "web", "cmd": web, "cpus": 0.1, "dependencies": ["db"]}]);
+    let commands =
+        |tasks: &[Value]| json!(tasks.iter().map(|it| &it["command"]["value"]).collect::<Vec<_>>());
+    for is_new in [false, true] {
+        let mut state = marathon(&if is_new {
+            json!([])
+        } else {
+            apps("db1", 0.1, "web1")
+        });
+        start(&mut state);
+        let web = start(&mut state);
+        for db in ["db2", "db3"] {
+            state
+                .force_put("/", &json!({"apps": apps(db, 500.0, "web2")}))
+                .unwrap();
+        }
+        for task in &web {
+            update(&mut state, task, "TASK_KILLED");
+        }
+        assert_eq!(commands(&start(&mut state)), commands(&web));
+        state
+            .force_put("/", &json!({"apps": apps("db4", 0.1, "web2")}))
+            .unwrap();
+        for expected in ["db4", "web2"] {
+            assert_eq!(commands(&start(&mut state)), json!([expected]), "{is_new}");
+            let killed = state.tasks.values().filter(|it| it.killed_at.is_some());
+            for kill in killed.map(|it| json!(it.reference())).collect::<Vec<_>>() {
+                update(&mut state, &kill, "TASK_KILLED");
+            }
+        }
+        assert_eq!(
+            (state.deployments.iter().count(), state.tasks.values().count()),
+            (0, 2)
+        );
+    }
+}
+
+#[test]
 fn an_unreachable_task_is_missing_and_not_healthy_and_the_queue_says_so() {
     let check = json!([{"protocol": "COMMAND", "command": {"value": "x"}}]);
     for (strategy, remedy) in [

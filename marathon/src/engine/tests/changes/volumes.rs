@@ -119,6 +119,24 @@ fn a_volume_that_its_agent_does_not_have_is_given_up_only_if_no_task_has_run_on_
 }
 
 #[test]
+fn no_wipe_is_advised_for_volumes_that_wait_for_a_launch_delay_or_for_maintenance() {
+    let mut marathon = Marathon::subscribed(&database(10, 1));
+    let (reserved, task) = marathon.run_instance();
+    marathon.report(&task, "TASK_FAILED");
+    assert_eq!(marathon.state.waiting_reason("/g/db"), None);
+    marathon.wait(10);
+    marathon.state.hear_offers(&[json!({
+        "id": {"value": "O"}, "agent_id": {"value": "S"}, "hostname": "h", "allocation_info": {"role": "g"}, "resources": reserved,
+        "unavailability": {"start": {"nanoseconds": 0}},
+    })]);
+    marathon.assert_waits("which is in maintenance");
+    // Mesos does not tell when the maintenance is cancelled.
+    let declined = json!(marathon.store().calls.pop());
+    assert_eq!(declined["decline"]["filters"]["refuse_seconds"], 10);
+    assert!(launched_task(&marathon.offer(&reserved)).ends_with("._app.2"));
+}
+
+#[test]
 fn after_a_restore_an_app_goes_on_with_the_volume_that_has_replaced_a_wiped_one() {
     let mut marathon = Marathon::subscribed(&database(10, 1));
     let (_, wiped) = marathon.run_instance();

@@ -23,6 +23,7 @@ fn data_last_until_their_app_is_deleted_or_their_task_wiped() {
         assert!(world.mesos.ledger.is_empty(), "reservations were left behind");
         instances_return_to_their_data(&mut world);
         scaling_back_keeps_the_first_volumes(&mut world);
+        a_backup_from_before_a_wipe_is_restored(&mut world);
         a_backup_is_restored(&mut world);
         the_state_is_lost(&mut world);
     });
@@ -81,6 +82,25 @@ fn scaling_back_keeps_the_first_volumes(world: &mut World) {
     world.scale(1);
     world.rest();
     assert_eq!(world.mesos.used_volumes(), used, "after scaling back");
+    world.delete_apps();
+}
+
+fn a_backup_from_before_a_wipe_is_restored(world: &mut World) {
+    world.create_apps();
+    world.rest();
+    let backup = world.store.clone();
+    world.mesos.ledger.abandoned.extend(world.mesos.used_volumes());
+    for id in RESIDENT_APPS {
+        for task in world.mesos.alive_of(id) {
+            world.marathon.wipe_task(&task);
+        }
+    }
+    world.rest();
+    let used = world.mesos.used_volumes();
+    world.store = backup;
+    world.replace_marathon();
+    world.rest();
+    assert_eq!(world.mesos.used_volumes(), used, "after a wipe and a restore");
     world.delete_apps();
 }
 
