@@ -167,6 +167,11 @@ impl Deployment {
         self.turns.get(app).is_some_and(|turn| turn.last > self.current)
     }
 
+    /// Whether this app waits for its turn, or is not done with it.
+    fn is_unfinished(&self, app: &str) -> bool {
+        self.holds(app) || self.open.contains_key(app)
+    }
+
     /// Whether it makes the present tasks of this app outdated, or goes on replacing those that are.
     pub fn reconfigures(&self, app: &str) -> bool {
         let [before, after] = [&self.original, &self.target]
@@ -180,7 +185,7 @@ impl Deployment {
             .turns
             .get(app)
             .is_some_and(|turn| turn.kind == ActionKind::Restart);
-        is_restart && (self.holds(app) || self.open.contains_key(app))
+        is_restart && self.is_unfinished(app)
     }
 
     /// Whether the present step is the first one that concerns this app.
@@ -277,10 +282,7 @@ impl Deployments {
     pub fn unfinished_with(&self, apps: &[&str]) -> BTreeSet<String> {
         let versions: BTreeSet<&String> = apps.iter().filter_map(|app| self.of_apps.get(*app)).collect();
         let deployments = versions.into_iter().filter_map(|version| self.get(version));
-        let unfinished = deployments.flat_map(|it| {
-            it.apps()
-                .filter(|app| it.holds(app) || it.open.contains_key(*app))
-        });
+        let unfinished = deployments.flat_map(|it| it.apps().filter(|app| it.is_unfinished(app)));
         unfinished.cloned().collect()
     }
 

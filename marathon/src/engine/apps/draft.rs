@@ -253,7 +253,7 @@ fn adopt(app: &mut App, old: &App, ports: &ServicePorts) -> bool {
     app.version.clone_from(&old.version);
     app.version_info.clone_from(&old.version_info);
     app.runs_like(old) || {
-        ports.keep(app, old);
+        ports.reuse_assigned(app, old);
         app.runs_like(old)
     }
 }

@@ -71,7 +71,7 @@ impl ServicePorts {
 
     /// Where an app asks for any port, gives it those of its `old` definition that may have been assigned, and that it does not name
     /// itself. Earlier releases assigned ports of the default range whatever the settings were.
-    pub fn keep(&self, app: &mut App, old: &App) {
+    pub fn reuse_assigned(&self, app: &mut App, old: &App) {
         let may_be_assigned = |port: u32| self.range.contains(&port) || DEFAULT_SERVICE_PORTS.contains(&port);
         let mut taken: BTreeSet<u16> = app.service_ports().into_iter().collect();
         let kept = old.service_ports().into_iter();

@@ -236,8 +236,9 @@ impl State {
                 self.kill_unhealthy(&task, index, reason);
             }
             (_, Ok(())) if task.healthy() == Some(true) => {
-                let app = task.app.clone();
-                if self.kills.get_mut(&app).is_some_and(Kills::note_healthy) {
+                let is_proof = self.kills.get_mut(&task.app).is_some_and(Kills::note_healthy);
+                if is_proof {
+                    let app = task.app.clone();
                     let checks = self.tasks.of_mut(&app).flat_map(|task| &mut task.health);
                     checks.for_each(Health::reconsider);
                     effects.changed.insert(Key::Tasks(app));

@@ -77,11 +77,15 @@ impl State {
             .cloned()
             .collect::<Vec<_>>()
         {
-            let victim = self.rooms(&app).into_values().find_map(|room| {
-                let is_allowed = self.spread(&app).allows(&room.0[0].0.attributes);
-                room.victim(self.now)
-                    .filter(|_| is_allowed && room.fits(&Demand::of(&app, self.policy()), None))
-            });
+            let rooms = self.rooms(&app);
+            if rooms.is_empty() {
+                continue;
+            }
+            let (demand, spread) = (Demand::of(&app, self.policy()), self.spread(&app));
+            let victim = rooms
+                .into_values()
+                .filter(|room| spread.allows(&room.0[0].0.attributes) && room.fits(&demand, None))
+                .find_map(|room| room.victim(self.now));
             self.kill_for_room(&app, victim);
         }
     }

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::scenarios::{agent, calls, count_calls, marathon, offer, probe_for, put, response, start, update};
+use super::scenarios::{
+    agent, calls, count_calls, marathon, offer, only_deployment, probe_for, put, response, start, update,
+};
 use crate::engine::State;
 use crate::engine::tasks::kill::KillReason;
 use crate::engine::tasks::probe::Outcome;
@@ -34,7 +36,7 @@ fn last_reason(state: &State) -> Option<KillReason> {
     state.last_kill("/a").map(|kill| kill.reason)
 }
 
-fn end_killed(state: &mut State) {
+pub(super) fn end_killed(state: &mut State) {
     for id in killed(state)
         .iter()
         .map(|task| task.id.clone())
@@ -171,8 +173,7 @@ fn a_rollback_keeps_the_tasks_whose_checks_fail_briefly() {
         &app(&json!({"healthChecks": check(1, 30), "cpus": 9})),
     );
     probe_for(&mut state, 2, &response(500), true);
-    let upgrade = state.deployments.iter().next().unwrap().id.clone();
-    state.roll_back(&upgrade).unwrap();
+    state.roll_back(&only_deployment(&state)).unwrap();
     probe_for(&mut state, 2, &response(200), true);
     assert_eq!(offer(&mut state), Vec::<Value>::new());
     assert_eq!((killed(&state).len(), state.deployments.iter().count()), (0, 0));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use mesoscloud_support::objects::typed;
 use serde_json::{Value, json};
 
+use super::kills::end_killed;
 use super::scenarios::{agent, calls, count_calls, marathon, offer, put, start, update};
 use crate::engine::{Key, State};
 
@@ -90,15 +91,7 @@ fn an_app_that_waits_for_a_stuck_dependency_is_kept_alive_after_forced_changes()
         for new in start(&mut state) {
             assert_eq!(new["command"]["value"], "last");
         }
-        for kill in state
-            .tasks
-            .values()
-            .filter(|it| it.killed_at.is_some())
-            .map(|it| json!(it.reference()))
-            .collect::<Vec<_>>()
-        {
-            update(&mut state, &kill, "TASK_KILLED");
-        }
+        end_killed(&mut state);
     }
     assert_eq!((state.deployments.iter().count(), state.fallbacks.len()), (0, 0));
 }
@@ -130,10 +123,7 @@ fn a_forced_correction_of_a_dependency_goes_on_with_the_apps_that_it_sends_again
             .unwrap();
         for expected in ["db4", "web2"] {
             assert_eq!(commands(&start(&mut state)), json!([expected]), "{is_new}");
-            let killed = state.tasks.values().filter(|it| it.killed_at.is_some());
-            for kill in killed.map(|it| json!(it.reference())).collect::<Vec<_>>() {
-                update(&mut state, &kill, "TASK_KILLED");
-            }
+            end_killed(&mut state);
         }
         assert_eq!(
             (state.deployments.iter().count(), state.tasks.values().count()),

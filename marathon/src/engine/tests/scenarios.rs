@@ -407,7 +407,7 @@ fn the_framework_is_forgotten_only_if_the_master_has_removed_it() {
     }
 }
 
-fn only_deployment(state: &State) -> String {
+pub(super) fn only_deployment(state: &State) -> String {
     state.deployments.iter().next().unwrap().id.clone()
 }
 
